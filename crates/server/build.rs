@@ -1,4 +1,5 @@
-//! Tells the server whether it is optimized. `cfg!(debug_assertions)` cannot, because our development profile turns them off.
+//! Tells the server whether it is optimized. `cfg!(debug_assertions)` cannot, because our
+//! development profile turns them off.
 
 fn main() {
     let level = std::env::var("OPT_LEVEL").expect("Cargo sets it for a build script");

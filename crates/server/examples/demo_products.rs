@@ -1,4 +1,5 @@
-//! How do I get a large import file? `cargo run -p stanchion --example demo_products -- 1000000 > big.ndjson`
+//! How do I get a large import file? `cargo run -p stanchion --example demo_products -- 1000000 >
+//! big.ndjson`
 
 use std::io::{BufWriter, Write, stdout};
 

@@ -3,11 +3,12 @@
 //! A backup is a directory, or a prefix in S3 or Azure. It contains:
 //!
 //! * `objects/KEY`: each object that the database refers to.
-//! * `database.sqlite`: all tables, and size and checksum of each object. It is a SQLite file also for a PostgreSQL database.
-//!   Therefore both databases can be restored from it, and the usual migrations upgrade old backups. Tables and columns of a newer
-//!   release are included.
-//! * `manifest.json`: size and checksum of `database.sqlite`, its schema, and the release that wrote it. It is written last, so
-//!   that an interrupted backup has none. A local backup is in a temporary directory until then.
+//! * `database.sqlite`: all tables, and size and checksum of each object. It is a SQLite file also
+//!   for a PostgreSQL database. Therefore both databases can be restored from it, and the usual
+//!   migrations upgrade old backups. Tables and columns of a newer release are included.
+//! * `manifest.json`: size and checksum of `database.sqlite`, its schema, and the release that
+//!   wrote it. It is written last, so that an interrupted backup has none. A local backup is in a
+//!   temporary directory until then.
 //!
 //! [`Schema`] describes the differences between the tables of SQLite and PostgreSQL.
 
@@ -57,13 +58,15 @@ const FORMAT: u32 = 1;
 pub struct Schema {
     /// Migrations of all crates.
     pub migrations: &'static [Migrations],
-    /// Tables that are not part of a backup, with their names in SQLite, and columns `TABLE.COLUMN` that exist in one of the databases
-    /// only.
+    /// Tables that are not part of a backup, with their names in SQLite, and columns `TABLE.COLUMN`
+    /// that exist in one of the databases only.
     pub excluded: &'static [&'static str],
-    /// Query for the keys of objects that a client can request and that are missing in the table `archived_objects`.
+    /// Query for the keys of objects that a client can request and that are missing in the table
+    /// `archived_objects`.
     pub missing_objects: &'static str,
-    /// Query for `key` and `bytes` of the rows of `archived_objects` whose `hash` contradicts their key. These objects were damaged before
-    /// the backup. They are treated as missing, so that a restore never replaces an intact copy with them.
+    /// Query for `key` and `bytes` of the rows of `archived_objects` whose `hash` contradicts their
+    /// key. These objects were damaged before the backup. They are treated as missing, so that a
+    /// restore never replaces an intact copy with them.
     pub damaged_objects: &'static str,
 }
 
@@ -74,7 +77,8 @@ pub enum Event {
     Objects(Counts),
     /// An object that is missing or damaged.
     Missing(String),
-    /// A column `TABLE.COLUMN` of the backup that is not restored, because this binary does not know it.
+    /// A column `TABLE.COLUMN` of the backup that is not restored, because this binary does not
+    /// know it.
     Unknown(String),
 }
 
@@ -116,11 +120,12 @@ pub struct Archive {
 }
 
 impl Archive {
-    /// Opens a backup: a directory, `file:DIRECTORY`, `s3://BUCKET/PREFIX` or `az://CONTAINER/PREFIX`. The settings are those of
-    /// [`Objects::open`].
+    /// Opens a backup: a directory, `file:DIRECTORY`, `s3://BUCKET/PREFIX` or
+    /// `az://CONTAINER/PREFIX`. The settings are those of [`Objects::open`].
     ///
     /// # Errors
-    /// [`ArchiveError::Objects`] if the URL is invalid, or [`ArchiveError::NoManifest`] if the directory does not exist.
+    /// [`ArchiveError::Objects`] if the URL is invalid, or [`ArchiveError::NoManifest`] if the
+    /// directory does not exist.
     pub fn open(url: &str, settings: &[(String, String)]) -> Result<Self, ArchiveError> {
         match local_path(url) {
             Some(directory) if directory.is_dir() => Self::open_directory(directory),
@@ -143,7 +148,8 @@ impl Archive {
         place::at(&self.place, key)
     }
 
-    /// Place of a file to read; `None` for a symbolic link, which could lead out of the backup, and for a pipe or a device.
+    /// Place of a file to read; `None` for a symbolic link, which could lead out of the backup, and
+    /// for a pipe or a device.
     fn file(&self, key: &str) -> Option<place::Place> {
         let path = self.directory.as_ref().map(|directory| directory.join(key));
         let is_special = |path: PathBuf| {
@@ -165,13 +171,13 @@ pub struct NewArchive {
 }
 
 impl NewArchive {
-    /// Opens a location, like [`Archive::open`]. A new directory appears when the backup is complete, and only its owner can read it.
-    /// An existing one, such as a mounted volume, must be empty except for `lost+found`. `directory` is used for temporary files of
-    /// other locations.
+    /// Opens a location, like [`Archive::open`]. A new directory appears when the backup is
+    /// complete, and only its owner can read it. An existing one, such as a mounted volume, must be
+    /// empty except for `lost+found`. `directory` is used for temporary files of other locations.
     ///
     /// # Errors
-    /// [`ArchiveError::NotEmpty`] if the path is in use, or [`ArchiveError::Objects`] if the URL is invalid or a directory cannot be
-    /// written.
+    /// [`ArchiveError::NotEmpty`] if the path is in use, or [`ArchiveError::Objects`] if the URL is
+    /// invalid or a directory cannot be written.
     pub fn open(
         url: &str,
         settings: &[(String, String)],
@@ -210,7 +216,8 @@ impl NewArchive {
     /// Writes a backup of a running database.
     ///
     /// # Errors
-    /// [`ArchiveError::NotEmpty`] if the location contains objects, and errors of the database and of both object stores.
+    /// [`ArchiveError::NotEmpty`] if the location contains objects, and errors of the database and
+    /// of both object stores.
     pub async fn create(
         self,
         (store, objects): (&Store, &Objects),
@@ -237,7 +244,8 @@ impl NewArchive {
         on_event: &mut dyn FnMut(Event),
     ) -> Result<Manifest, ArchiveError> {
         let write = self.write((store, objects), schema, on_event);
-        // A read-only database cannot inform the servers. Objects that they delete in the meantime are reported as missing.
+        // A read-only database cannot inform the servers. Objects that they delete in the meantime
+        // are reported as missing.
         if !store.is_writable().await? {
             return write.await;
         }
@@ -333,7 +341,8 @@ fn parent(path: &FilePath) -> std::io::Result<&FilePath> {
     Ok(parent)
 }
 
-/// A temporary directory that only its owner can read. It is deleted if this value is dropped, or else by the next run.
+/// A temporary directory that only its owner can read. It is deleted if this value is dropped, or
+/// else by the next run.
 #[derive(Debug)]
 struct WorkingDirectory {
     directory: TempDir,

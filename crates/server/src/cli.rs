@@ -33,7 +33,8 @@ const FEATURES: [(&str, bool); 8] = [
     ("turbojpeg", cfg!(feature = "turbojpeg")),
 ];
 
-/// Output of `--version`. `cargo xtask dist` sets the commit; reading it from git would rebuild the binary after each commit.
+/// Output of `--version`. `cargo xtask dist` sets the commit; reading it from git would rebuild the
+/// binary after each commit.
 static VERSION: LazyLock<String> = LazyLock::new(|| {
     let commit = option_env!("STANCHION_COMMIT").unwrap_or("unknown");
     let features = FEATURES.map(|(name, has)| format!("{}{name}", if has { '+' } else { '-' }));
@@ -46,7 +47,8 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
     text
 });
 
-/// Returns the warning with which an unoptimized build introduces itself, so that it is neither measured nor deployed by mistake.
+/// Returns the warning with which an unoptimized build introduces itself, so that it is neither
+/// measured nor deployed by mistake.
 pub(crate) fn development_note() -> Option<&'static str> {
     let note = "development, several times slower than `cargo build --release`";
     (env!("STANCHION_OPT_LEVEL") == "0").then_some(note)
@@ -60,7 +62,8 @@ pub(crate) fn development_note() -> Option<&'static str> {
                   Example: stanchion serve --demo"
 )]
 struct Cli {
-    /// Configuration file (TOML); an environment variable such as STANCHION_SECTION__KEY overrides a setting
+    /// Configuration file (TOML); an environment variable such as STANCHION_SECTION__KEY overrides
+    /// a setting
     #[arg(long, global = true, value_name = "FILE", env = "STANCHION_CONFIG")]
     config: Option<PathBuf>,
     #[command(subcommand)]
@@ -129,7 +132,8 @@ fn run_command(cli: Cli) -> anyhow::Result<ExitCode> {
     if let Command::Completions(arguments) = &cli.command {
         return commands::completions::run(arguments, Cli::command());
     }
-    // TLS needs one cryptography provider per process. A second installation fails without an effect.
+    // TLS needs one cryptography provider per process. A second installation fails without an
+    // effect.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
@@ -198,7 +202,8 @@ async fn dispatch(
     session.acknowledge(result).await
 }
 
-/// Finds out how to check the process `pid`. Without one, or if it is another program such as a shell, the configured server is checked.
+/// Finds out how to check the process `pid`. Without one, or if it is another program such as a
+/// shell, the configured server is checked.
 fn health_target(own: &Cli, pid: Option<u32>) -> anyhow::Result<Target> {
     let other = pid.map(command_line).transpose()?.flatten();
     let cli = other.as_ref().unwrap_or(own);
@@ -210,7 +215,8 @@ fn health_target(own: &Cli, pid: Option<u32>) -> anyhow::Result<Target> {
     })
 }
 
-/// Parses the command line of another process. It may start with an init program, as in `docker-init -- stanchion work`.
+/// Parses the command line of another process. It may start with an init program, as in
+/// `docker-init -- stanchion work`.
 fn command_line(pid: u32) -> anyhow::Result<Option<Cli>> {
     let path = format!("/proc/{pid}/cmdline");
     let line = std::fs::read_to_string(&path).with_context(|| format!("cannot read {path}"))?;

@@ -57,7 +57,8 @@ pub(crate) struct Session {
     host: OnceLock<Host>,
 }
 
-/// Timeout for closing a database. It is longer than the default timeouts of statements and transactions.
+/// Timeout for closing a database. It is longer than the default timeouts of statements and
+/// transactions.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(15);
 
 impl Session {
@@ -89,8 +90,8 @@ impl Session {
         Stock::new(store, ids, clock, entropy, self.config.stock.config())
     }
 
-    /// Opens the shared parts of a command that obeys the switches. They are closed at its end, also after a signal, so that servers do not
-    /// wait for its confirmations.
+    /// Opens the shared parts of a command that obeys the switches. They are closed at its end,
+    /// also after a signal, so that servers do not wait for its confirmations.
     pub(crate) async fn host(&self, store: Store, command: &str) -> Result<Host, StoreError> {
         let role = format!("{command}-{}", std::process::id());
         let host = Host::open(store, self.config.host(role), CancellationToken::new()).await?;
@@ -103,12 +104,14 @@ impl Session {
         stores.push(store.clone());
     }
 
-    /// Makes the command wait for the synchronous standby at its end. Call it before the command reads what it will change.
+    /// Makes the command wait for the synchronous standby at its end. Call it before the command
+    /// reads what it will change.
     pub(crate) fn replicate_at_end(&self, store: &Store) {
         *self.barrier.lock().unwrap_or_else(PoisonError::into_inner) = store.barrier();
     }
 
-    /// Returns a command's result once it would survive a failover. An error waits too, because it may say that the work is already done.
+    /// Returns a command's result once it would survive a failover. An error waits too, because it
+    /// may say that the work is already done.
     pub(crate) async fn acknowledge<T>(&self, result: anyhow::Result<T>) -> anyhow::Result<T> {
         let barrier = {
             let mut barrier = self.barrier.lock().unwrap_or_else(PoisonError::into_inner);

@@ -1,8 +1,9 @@
 //! The configuration, read from four layers.
 //!
-//! A later layer overrides an earlier one: defaults, the TOML file, the environment (`STANCHION_SECTION__KEY`) and the command
-//! line. Each section defines its keys once, in the crate that uses them, with [`section!`](stanchion_kernel::section).
-//! `docs/configuration.md` is generated from these definitions.
+//! A later layer overrides an earlier one: defaults, the TOML file, the environment
+//! (`STANCHION_SECTION__KEY`) and the command line. Each section defines its keys once, in the
+//! crate that uses them, with [`section!`](stanchion_kernel::section). `docs/configuration.md` is
+//! generated from these definitions.
 
 mod conflicts;
 mod database;

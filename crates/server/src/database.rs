@@ -30,8 +30,8 @@ pub(crate) async fn connect(session: &Session, if_missing: IfMissing) -> anyhow:
 
 /// Connects to an existing database and checks the schema and `auth.secret`.
 ///
-/// An SQLite database is migrated automatically. An old PostgreSQL schema is an error, unless `database.auto_migrate` is set,
-/// because the operator decides on the time of a migration.
+/// An SQLite database is migrated automatically. An old PostgreSQL schema is an error, unless
+/// `database.auto_migrate` is set, because the operator decides on the time of a migration.
 pub(crate) async fn open(session: &Session) -> anyhow::Result<Store> {
     let store = open_with_any_secret(session).await?;
     secret::claim(&store).await?;
@@ -43,7 +43,8 @@ pub(crate) async fn open_with_any_secret(session: &Session) -> anyhow::Result<St
     prepare(session, connect(session, IfMissing::Fail).await?).await
 }
 
-/// Opens a database for a backup. It also accepts the schema of any older release, never migrates it, and needs no `auth.secret`.
+/// Opens a database for a backup. It also accepts the schema of any older release, never migrates
+/// it, and needs no `auth.secret`.
 pub(crate) async fn open_unchanged(session: &Session) -> anyhow::Result<Store> {
     let store = connect(session, IfMissing::Fail).await?;
     match store.check_schema(&MIGRATIONS).await {
@@ -56,14 +57,16 @@ pub(crate) async fn open_unchanged(session: &Session) -> anyhow::Result<Store> {
     Ok(store)
 }
 
-/// Like [`open`], but creates a missing SQLite database. In a wrong directory other commands must fail instead.
+/// Like [`open`], but creates a missing SQLite database. In a wrong directory other commands must
+/// fail instead.
 pub(crate) async fn create(session: &Session) -> anyhow::Result<Store> {
     let store = prepare(session, connect(session, IfMissing::Create).await?).await?;
     secret::claim(&store).await?;
     Ok(store)
 }
 
-/// Like [`open`], but replaces a missing SQLite database by an empty one, which is deleted with the returned directory.
+/// Like [`open`], but replaces a missing SQLite database by an empty one, which is deleted with the
+/// returned directory.
 pub(crate) async fn open_or_temporary(
     session: &Session,
 ) -> anyhow::Result<(Store, Option<TempDir>)> {
@@ -79,8 +82,8 @@ pub(crate) async fn open_or_temporary(
     Ok((prepare(session, store).await?, Some(directory)))
 }
 
-/// Checks that this process can write, and warns if every local user can read the database. A standby passes, so that a restart during a
-/// failover does not end the reads.
+/// Checks that this process can write, and warns if every local user can read the database. A
+/// standby passes, so that a restart during a failover does not end the reads.
 pub(crate) async fn check_access(store: &Store) -> anyhow::Result<()> {
     match store.check_writable().await {
         Err(StoreError::ReadOnly(_)) => {

@@ -35,7 +35,8 @@ const COMBINATIONS: usize = 2 * SIZES;
 const COLOR: &str = "Color";
 const SIZE: &str = "Size";
 
-/// Generates products with `variants` variants in total, which are evenly distributed over the categories.
+/// Generates products with `variants` variants in total, which are evenly distributed over the
+/// categories.
 pub fn products(seed: u64, variants: usize) -> impl Iterator<Item = Product> {
     let dice = Random(Entropy::seeded(seed));
     let categories = VOCABULARY.categories.as_slice();
@@ -86,7 +87,8 @@ fn without_variants(drawn: &Product) -> Product {
     product
 }
 
-/// Adds the variant of a drawn product, which has this number in its category. All variants get the price of the first one.
+/// Adds the variant of a drawn product, which has this number in its category. All variants get the
+/// price of the first one.
 fn add_variant(
     product: &mut Product,
     mut drawn: Product,
@@ -166,7 +168,8 @@ pub fn categories() -> impl Iterator<Item = &'static str> {
     VOCABULARY.categories.iter().map(|words| words.name)
 }
 
-/// Names of all categories with their parents, in the order of a menu: first the top level, then the one below it.
+/// Names of all categories with their parents, in the order of a menu: first the top level, then
+/// the one below it.
 pub fn tree() -> [Vec<(&'static str, Option<&'static str>)>; 2] {
     let categories = VOCABULARY.categories.iter();
     let mut top = Vec::new();
@@ -247,7 +250,8 @@ impl Properties {
             },
             purpose: dice.word(&words.uses),
         };
-        // Few products have variants, so chance would put none of them on the console's first page, which is sorted by name.
+        // Few products have variants, so chance would put none of them on the console's first page,
+        // which is sorted by name.
         if words.has_variants && serial == 1 {
             drawn.maker = VOCABULARY.makers[0];
             drawn.quality = words.traits.iter().copied().min().unwrap_or(drawn.quality);
@@ -255,8 +259,8 @@ impl Properties {
         drawn
     }
 
-    /// Changes the maker until the name is not among the `taken` ones, and adds it to them. The color does not count, because two
-    /// colors of the same bowl should not have different prices.
+    /// Changes the maker until the name is not among the `taken` ones, and adds it to them. The
+    /// color does not count, because two colors of the same bowl should not have different prices.
     fn avoid(&mut self, taken: &mut HashSet<String>) {
         let mut makers = VOCABULARY.makers.iter().rev();
         while !taken.insert(Self { color: "", ..*self }.name())

@@ -43,7 +43,8 @@ impl Drills {
         }
     }
 
-    /// Sends traffic from one shop until the last request has expired, so that a change of the fault leaves no gap.
+    /// Sends traffic from one shop until the last request has expired, so that a change of the
+    /// fault leaves no gap.
     async fn run(&self, requests: &mut watch::Receiver<Drill>) -> anyhow::Result<()> {
         let shop = Shop::open(self).await?;
         let result = tokio::select! {

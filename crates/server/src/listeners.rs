@@ -38,7 +38,8 @@ pub(crate) struct Listening {
 }
 
 impl Listening {
-    /// Binds all listeners. This happens first, so that an address in use is reported before the database is opened.
+    /// Binds all listeners. This happens first, so that an address in use is reported before the
+    /// database is opened.
     pub(crate) async fn bind(config: &Config, draining: &Draining) -> anyhow::Result<Self> {
         let http = &config.server;
         let limiter = &config.limiter;

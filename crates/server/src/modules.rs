@@ -30,7 +30,8 @@ use tokio::sync::watch;
 
 use crate::config::Config;
 
-/// The document that [`api`] generates, as a test checks. Generating it again would be a large part of a server's start.
+/// The document that [`api`] generates, as a test checks. Generating it again would be a large part
+/// of a server's start.
 const OPENAPI: &str = include_str!("../../../docs/openapi.json");
 
 /// Migrations of all crates. Later ones depend on earlier ones.
@@ -115,8 +116,8 @@ pub struct Startup {
 }
 
 impl Startup {
-    /// Checks the schedules, sources and webhooks, and creates the local buckets of rate limits, which fill up during the rest of
-    /// the start.
+    /// Checks the schedules, sources and webhooks, and creates the local buckets of rate limits,
+    /// which fill up during the rest of the start.
     ///
     /// # Errors
     /// The first setting of a schedule, source or webhook that cannot work.
@@ -135,7 +136,8 @@ impl Startup {
 }
 
 impl Modules {
-    /// Opens all modules on a database with the schema of [`MIGRATIONS`]. Their background tasks wait for [`Modules::start`].
+    /// Opens all modules on a database with the schema of [`MIGRATIONS`]. Their background tasks
+    /// wait for [`Modules::start`].
     ///
     /// # Errors
     /// A setting that cannot be used, and errors of the database.

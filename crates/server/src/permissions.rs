@@ -9,7 +9,8 @@ use rustix::process::umask;
 const READ_BY_OTHERS: u32 = 0o004;
 const ENTER_BY_OTHERS: u32 = 0o001;
 
-/// Makes new files and directories of this process accessible to its user only. A default ACL of a directory has priority.
+/// Makes new files and directories of this process accessible to its user only. A default ACL of a
+/// directory has priority.
 pub(crate) fn restrict_new_files() {
     umask(Mode::RWXG | Mode::RWXO);
 }

@@ -1,4 +1,5 @@
-//! The fingerprint of `auth.secret`. A process with another secret would reject all API keys, and create keys that no other one accepts.
+//! The fingerprint of `auth.secret`. A process with another secret would reject all API keys, and
+//! create keys that no other one accepts.
 
 use rusqlite::{Connection, OptionalExtension as _};
 use stanchion_store::query::{Query, for_sqlite};
@@ -11,13 +12,15 @@ use crate::backup::ArchiveError;
 const READ: &str =
     "SELECT fingerprint, (SELECT secret FROM stanchion_store.instance WHERE one) AS secret
     FROM stanchion_server.secret WHERE id = 1";
-/// Purpose of the derived key that is the fingerprint. It reveals neither the secret nor other derived keys.
+/// Purpose of the derived key that is the fingerprint. It reveals neither the secret nor other
+/// derived keys.
 const CONTEXT: &str = "stanchion 2026-12 fingerprint of the secret";
 
 /// The fingerprint, and the random secret that a process without `auth.secret` uses.
 type Row = (Vec<u8>, Option<Vec<u8>>);
 
-/// Stores the fingerprint at the first use of a database, and checks it. Of several first uses at the same time, one decides.
+/// Stores the fingerprint at the first use of a database, and checks it. Of several first uses at
+/// the same time, one decides.
 pub(crate) async fn claim(store: &Store) -> anyhow::Result<()> {
     if matches(store).await?.is_none() && store.is_writable().await? {
         write(store, false).execute(store).await?;
@@ -74,7 +77,8 @@ pub(crate) async fn replace(store: &Store) -> Result<(), StoreError> {
     tx.commit().await
 }
 
-/// Returns the statement that stores the fingerprint of this process. An existing one is kept without `replace`.
+/// Returns the statement that stores the fingerprint of this process. An existing one is kept
+/// without `replace`.
 fn write(store: &Store, replace: bool) -> Query {
     let fingerprint = store.instance().derive_key(CONTEXT);
     let sql = "INSERT INTO stanchion_server.secret (id, fingerprint) VALUES (1, $1) ON CONFLICT (id) DO UPDATE SET fingerprint = $1 WHERE $2";

@@ -1,4 +1,5 @@
-//! Observes the state that commands in other processes change: the time of the last backup, and the secret.
+//! Observes the state that commands in other processes change: the time of the last backup, and the
+//! secret.
 
 use std::time::Duration;
 

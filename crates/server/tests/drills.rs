@@ -1,4 +1,5 @@
-//! Drills with the whole server. They have a test binary of their own, because other tests would disturb their latencies.
+//! Drills with the whole server. They have a test binary of their own, because other tests would
+//! disturb their latencies.
 
 use std::time::Duration;
 
@@ -53,7 +54,8 @@ impl Demo {
                 ("STANCHION_SERVER__LISTEN", &self.listen),
                 ("STANCHION_KEY", &self.key),
             ])
-            // The server rejects the demo images, because their rendering would disturb the baseline.
+            // The server rejects the demo images, because their rendering would disturb the
+            // baseline.
             .env("STANCHION_MEDIA__MAX_PIXELS", "1")
             // The binary is not optimized, and shares the machine.
             .envs([
@@ -216,7 +218,8 @@ impl Monitoring {
         };
         let error =
             seconds(&incident["onset"]) - seconds(&demo.get("drill").await["fault_starts_at"]);
-        // A scrape and a step of the query can each add five seconds, and a queue needs time to fill.
+        // A scrape and a step of the query can each add five seconds, and a queue needs time to
+        // fill.
         assert!(
             (-10..=20).contains(&error),
             "the onset is off by {error} seconds: {incident}"
@@ -225,7 +228,8 @@ impl Monitoring {
 }
 
 async fn by_detector(fault: &str) {
-    // On a fast CPU, the crowd on a hot SKU waits only for a few batches, so the p95 rises by about 90 ms.
+    // On a fast CPU, the crowd on a hot SKU waits only for a few batches, so the p95 rises by about
+    // 90 ms.
     let min_shift = (fault == "hot-sku").then_some(("STANCHION_INCIDENT__MIN_SHIFT_MS", "50"));
     let (demo, _server) = Demo::start(min_shift.as_slice()).await;
     let monitoring = Monitoring::start(&demo, &[]).await;

@@ -65,7 +65,8 @@ impl Api {
         for (name, schema) in schemas {
             describe::add_schema(&mut components.schemas, &name, schema);
         }
-        // An operation cannot have a second extension, because `utoipa` would write the two in a random order.
+        // An operation cannot have a second extension, because `utoipa` would write the two in a
+        // random order.
         let repeatable: Vec<_> = repeatable.into_iter().collect();
         let extensions = ExtensionsBuilder::new().add("x-repeatable", repeatable);
         document.extensions = Some(extensions.build());

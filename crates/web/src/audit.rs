@@ -1,12 +1,15 @@
 //! The audit log: who changed access or the system's protection, when, and from where.
 //!
-//! Other systems poll the log for the entries after the last id that they have seen. With ids from a sequence they would miss an entry
-//! whose transaction commits after one with a greater id. Such changes are rare, so each writer simply holds a lock from its insert until
-//! its commit, and ids grow in commit order. An id is also at least the current time in microseconds. A restored database therefore
-//! continues beyond the entries that it has lost, and its readers can keep their cursors.
+//! Other systems poll the log for the entries after the last id that they have seen. With ids from
+//! a sequence they would miss an entry whose transaction commits after one with a greater id. Such
+//! changes are rare, so each writer simply holds a lock from its insert until its commit, and ids
+//! grow in commit order. An id is also at least the current time in microseconds. A restored
+//! database therefore continues beyond the entries that it has lost, and its readers can keep their
+//! cursors.
 //!
-//! A change writes its entry in its own transaction, with [`record`]. Two kinds of entries are written later, by [`AuditLog`]: those of
-//! switches and mitigations, which must work without the database, and the counts of refused requests.
+//! A change writes its entry in its own transaction, with [`record`]. Two kinds of entries are
+//! written later, by [`AuditLog`]: those of switches and mitigations, which must work without the
+//! database, and the counts of refused requests.
 
 mod action;
 mod entry;
@@ -49,8 +52,9 @@ stanchion_kernel::section! {
 
 /// Adds an entry in the transaction that makes the change.
 ///
-/// Call it after all statements that can wait for a lock, just before the commit. It takes a lock that all writers of the log share, so
-/// waiting for another one afterward could deadlock. Further entries and appends to the change feed may follow.
+/// Call it after all statements that can wait for a lock, just before the commit. It takes a lock
+/// that all writers of the log share, so waiting for another one afterward could deadlock. Further
+/// entries and appends to the change feed may follow.
 pub async fn record(tx: &mut Tx, entry: Entry) -> Result<(), StoreError> {
     for query in entry.into_queries() {
         query.run_in(tx, |_| Ok(())).await?;

@@ -32,7 +32,8 @@ pub use access::Access;
 pub use api_key::{ApiKey, NotAKey};
 pub use jwks::JwksError;
 
-/// Verifies API keys and sessions with the database, and tokens with the public keys of their issuer.
+/// Verifies API keys and sessions with the database, and tokens with the public keys of their
+/// issuer.
 #[derive(Clone, Debug)]
 pub struct Authenticator {
     keys: Keys,
@@ -78,12 +79,14 @@ impl Authenticator {
         &self.keys
     }
 
-    /// Maximum lifetime of a new key of this caller. Tokens are valid only for minutes, so their keys must expire.
+    /// Maximum lifetime of a new key of this caller. Tokens are valid only for minutes, so their
+    /// keys must expire.
     pub fn max_key_life(&self, creator: &Caller) -> Option<Duration> {
         matches!(creator.identity, Identity::Token(_)).then_some(self.max_key_life)
     }
 
-    /// Checks the credentials of a request that does not pass the middleware, and returns all their scopes.
+    /// Checks the credentials of a request that does not pass the middleware, and returns all their
+    /// scopes.
     ///
     /// # Errors
     /// `unauthenticated`, `forbidden`, and problems of the database.
@@ -99,8 +102,9 @@ impl Authenticator {
 
     /// Authenticates the caller, and returns a problem if `access` does not allow the request.
     ///
-    /// Invalid credentials are rejected even if the route allows anonymous callers, so that the client notices the error. Open
-    /// routes ignore credentials. `limits` are those of anonymous callers, and `None` for credentials that were valid before.
+    /// Invalid credentials are rejected even if the route allows anonymous callers, so that the
+    /// client notices the error. Open routes ignore credentials. `limits` are those of anonymous
+    /// callers, and `None` for credentials that were valid before.
     pub(crate) async fn admit(
         &self,
         access: Access,
@@ -128,8 +132,9 @@ impl Authenticator {
         }
     }
 
-    /// Returns the identity of a request before its authentication; `None` for an API key that this server has not verified. A token
-    /// counts as anonymous, because the check of its signature is expensive.
+    /// Returns the identity of a request before its authentication; `None` for an API key that this
+    /// server has not verified. A token counts as anonymous, because the check of its signature is
+    /// expensive.
     pub(crate) fn recall(&self, headers: &HeaderMap) -> Option<Identity> {
         let key: ApiKey = match bearer::read(headers) {
             Bearer::Token(text) if ApiKey::looks_like_one(text) => text.parse().ok()?,

@@ -23,13 +23,14 @@ use crate::problem::{Problem, ProblemKind};
 
 /// Interval of the checks.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Number of consecutive checks that can fail because the database or the issuer of a token is unavailable.
+/// Number of consecutive checks that can fail because the database or the issuer of a token is
+/// unavailable.
 const MAX_FAILURES: u32 = 10;
 /// Time in which a handler can end its response after the credentials became invalid.
 const GRACE: Duration = Duration::from_secs(1);
 
-/// Authority of a request in progress. A separate task checks it, because the HTTP library does not poll the body of a stalled
-/// client.
+/// Authority of a request in progress. A separate task checks it, because the HTTP library does not
+/// poll the body of a stalled client.
 #[derive(Clone)]
 pub(crate) struct Authority {
     /// Ends the handler and the request body.

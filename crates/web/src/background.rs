@@ -16,7 +16,8 @@ const FIRST_DELAY: Duration = Duration::from_millis(100);
 const MAX_DELAY: Duration = Duration::from_secs(30);
 /// Running time of a task after which the delay is reset.
 const RESET_AFTER: Duration = Duration::from_secs(60);
-/// Number of rows from which a batch of cleanup suggests that more are waiting. A busy shop always has a few new ones, which can wait.
+/// Number of rows from which a batch of cleanup suggests that more are waiting. A busy shop always
+/// has a few new ones, which can wait.
 const BACKLOG_ROWS: u64 = 100;
 /// Length of the pause after such a batch, in multiples of its duration.
 const PAUSE_FACTOR: u32 = 2;
@@ -39,8 +40,8 @@ impl Background {
         }
     }
 
-    /// Starts a task with a copy of `state`. When it ends or panics, it restarts after a delay of 100 ms, which doubles up
-    /// to 30 s.
+    /// Starts a task with a copy of `state`. When it ends or panics, it restarts after a delay of
+    /// 100 ms, which doubles up to 30 s.
     pub fn run<S, T>(&self, name: &'static str, state: S, task: impl Fn(S) -> T + Send + 'static)
     where
         S: Clone + Send + 'static,
@@ -54,11 +55,11 @@ impl Background {
         );
     }
 
-    /// Starts a task that runs `batch` at once, and then after each `interval`. A batch returns its number of rows, and its limit must be
-    /// at least 100.
+    /// Starts a task that runs `batch` at once, and then after each `interval`. A batch returns its
+    /// number of rows, and its limit must be at least 100.
     ///
-    /// One batch in each interval would fall behind a busy shop for good, and batches without a pause would keep rows locked that
-    /// checkout needs. So a backlog gets a third of the time.
+    /// One batch in each interval would fall behind a busy shop for good, and batches without a
+    /// pause would keep rows locked that checkout needs. So a backlog gets a third of the time.
     pub fn clean_up<S, T, N, E>(
         &self,
         name: &'static str,
@@ -131,7 +132,8 @@ impl Background {
         );
     }
 
-    /// Starts a task that watches the token itself, so that it can finish its work after a stop. It is not restarted.
+    /// Starts a task that watches the token itself, so that it can finish its work after a stop. It
+    /// is not restarted.
     pub fn finish(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.tasks.spawn(task);
     }

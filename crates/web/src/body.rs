@@ -93,8 +93,8 @@ pub fn chunks(
     })
 }
 
-/// Request body that can be read to its end after an error. If the server closed the connection while the client is sending,
-/// the client would not see the error response.
+/// Request body that can be read to its end after an error. If the server closed the connection
+/// while the client is sending, the client would not see the error response.
 #[derive(Clone)]
 pub struct Drainable(Arc<Mutex<BoxStream<'static, Result<Bytes, BodyError>>>>);
 
@@ -130,7 +130,8 @@ impl Drainable {
 /// Reads the next chunk of a body; `None` at its end.
 ///
 /// # Errors
-/// `request-timeout` after the read timeout, `bad-request` for an incomplete body, or the problem of a [`BodyError`].
+/// `request-timeout` after the read timeout, `bad-request` for an incomplete body, or the problem
+/// of a [`BodyError`].
 pub(crate) async fn next_data(
     body: &mut Body,
     read_timeout: Duration,
@@ -158,7 +159,8 @@ pub(crate) async fn next_data(
     }
 }
 
-/// Reads a body that needs no limits: a response of this server, or a request that the middleware has read.
+/// Reads a body that needs no limits: a response of this server, or a request that the middleware
+/// has read.
 pub async fn collect(body: Body) -> Result<Bytes, Problem> {
     let collected = body
         .collect()

@@ -1,8 +1,10 @@
 //! Cookies, and the page that a browser's request comes from.
 //!
-//! A browser attaches cookies by itself, even to a form that a hostile page on a neighboring subdomain submits. It also sends them to every
-//! port of the host. So the cookie holds only a session's secret, and counts only beside `Authorization: Session ID`. The console keeps
-//! that id where no other origin can read it. The header also keeps responses out of shared caches, just as it does for API keys.
+//! A browser attaches cookies by itself, even to a form that a hostile page on a neighboring
+//! subdomain submits. It also sends them to every port of the host. So the cookie holds only a
+//! session's secret, and counts only beside `Authorization: Session ID`. The console keeps that id
+//! where no other origin can read it. The header also keeps responses out of shared caches, just as
+//! it does for API keys.
 
 use std::net::IpAddr;
 
@@ -37,7 +39,8 @@ impl SecretCookie {
         name: "stanchion-oidc-device",
         ..Self::DEVICE
     };
-    /// Ties a sign-in at the identity provider to the browser that has begun it. It grants no access.
+    /// Ties a sign-in at the identity provider to the browser that has begun it. It grants no
+    /// access.
     pub const OIDC: Self = Self {
         name: "stanchion-oidc",
         max_age: Some(Duration::minutes(15)),
@@ -98,8 +101,8 @@ fn find(request: &HeaderMap, name: &str) -> Option<Secret> {
     })
 }
 
-/// Whether the page has an address such as `http://localhost:8080`. Neither `Host` nor the peer's address can tell, because a proxy on the
-/// same machine makes both look local.
+/// Whether the page has an address such as `http://localhost:8080`. Neither `Host` nor the peer's
+/// address can tell, because a proxy on the same machine makes both look local.
 fn is_plain_loopback(request: &HeaderMap) -> bool {
     let origin = request
         .get(ORIGIN)

@@ -31,7 +31,8 @@ pub struct Caller {
     pub(crate) record: Option<Arc<KeyRecord>>,
     /// Identity for load shedding. The middleware sets it.
     pub(crate) id: ClientId,
-    /// Whether the request exceeds `server.max_in_flight`, and was admitted because a cache may serve it.
+    /// Whether the request exceeds `server.max_in_flight`, and was admitted because a cache may
+    /// serve it.
     pub(crate) is_excess: bool,
 }
 
@@ -77,7 +78,8 @@ impl Caller {
         }
     }
 
-    /// Returns the name of the person or the API key, or the subject of the token. It is empty for an anonymous caller.
+    /// Returns the name of the person or the API key, or the subject of the token. It is empty for
+    /// an anonymous caller.
     pub fn name(&self) -> &str {
         match &self.identity {
             Identity::Token(subject) => subject,
@@ -93,7 +95,8 @@ impl Caller {
         record.session_of.is_some().then_some(record.id)
     }
 
-    /// Returns the client's IPv4 address, or its IPv6 /48 network, because one customer of a provider can have all of that.
+    /// Returns the client's IPv4 address, or its IPv6 /48 network, because one customer of a
+    /// provider can have all of that.
     pub fn network(&self) -> String {
         stanchion_limiter::client::network(self.client, 48)
     }
@@ -128,7 +131,8 @@ impl Caller {
             .with("limit", limit.to_owned()))
     }
 
-    /// Checks that the credentials are not limited to some queues, for data that cannot be filtered by queue.
+    /// Checks that the credentials are not limited to some queues, for data that cannot be filtered
+    /// by queue.
     ///
     /// # Errors
     /// `forbidden`.

@@ -27,7 +27,8 @@ impl TrustedProxies {
 
     /// Returns the client address: the last hop, read from the right, that is not a trusted proxy.
     ///
-    /// An invalid hop ends the search at the proxy that reported it, because the hops to its left cannot be trusted.
+    /// An invalid hop ends the search at the proxy that reported it, because the hops to its left
+    /// cannot be trusted.
     pub fn client(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
         let peer = peer.to_canonical();
         if self.networks.is_empty() || !self.trusts(peer) {
@@ -71,7 +72,8 @@ impl TrustedProxies {
     }
 }
 
-/// Whether a proxy has marked the request. This needs no trust in the sender, because such a header only ever takes rights away.
+/// Whether a proxy has marked the request. This needs no trust in the sender, because such a header
+/// only ever takes rights away.
 pub(crate) fn is_forwarded(headers: &HeaderMap) -> bool {
     headers.keys().map(HeaderName::as_str).any(|name| {
         name.starts_with("x-forwarded-") || matches!(name, "forwarded" | "via" | "x-real-ip")

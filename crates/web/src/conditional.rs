@@ -99,7 +99,8 @@ impl Tags {
 
     /// Tags for `If-Match`; `None` for `*`.
     ///
-    /// Weak tags count too, although RFC 9110 excludes them. A tag names a version and not bytes, and proxies weaken it when they compress.
+    /// Weak tags count too, although RFC 9110 excludes them. A tag names a version and not bytes,
+    /// and proxies weaken it when they compress.
     pub fn listed(&self) -> Option<impl Iterator<Item = &str>> {
         match self {
             Self::Any => None,
@@ -136,13 +137,14 @@ pub fn body_hash(body: &[u8]) -> u64 {
     u64::from_le_bytes([a, b, c, d, e, f, g, h])
 }
 
-/// Identifies a resource in this incarnation of the database. Most reservations are at version 1, so without it any of their tags
-/// would match any other.
+/// Identifies a resource in this incarnation of the database. Most reservations are at version 1,
+/// so without it any of their tags would match any other.
 fn origin(host: &Host, resource: &str) -> u64 {
     host.store.incarnation() ^ body_hash(resource.as_bytes())
 }
 
-/// Creates a private JSON response. With a version, it has a tag that only `resource`, such as an id or a SKU, accepts in `If-Match`.
+/// Creates a private JSON response. With a version, it has a tag that only `resource`, such as an
+/// id or a SKU, accepts in `If-Match`.
 pub fn versioned(
     host: &Host,
     resource: &str,
@@ -162,7 +164,8 @@ pub fn versioned(
     (headers, tag.map(|tag| [(ETAG, tag.header())]), body).into_response()
 }
 
-/// Parses the version in a tag of [`versioned`]; `None` if it is invalid or belongs to another resource or incarnation of the database.
+/// Parses the version in a tag of [`versioned`]; `None` if it is invalid or belongs to another
+/// resource or incarnation of the database.
 pub fn version(host: &Host, resource: &str, opaque: &str) -> Option<i64> {
     let (given, rest) = opaque.split_once('.')?;
     let (version, _hash) = rest.split_once('.')?;
@@ -171,8 +174,8 @@ pub fn version(host: &Host, resource: &str, opaque: &str) -> Option<i64> {
     (given == origin(host, resource)).then_some(version)
 }
 
-/// Returns the version that `If-Match` requires of a [`versioned`] resource; `None` without the header or for `*`. A foreign tag
-/// requires -1, which never matches.
+/// Returns the version that `If-Match` requires of a [`versioned`] resource; `None` without the
+/// header or for `*`. A foreign tag requires -1, which never matches.
 ///
 /// # Errors
 /// `bad-request` if the header is invalid or names several versions.

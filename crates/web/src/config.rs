@@ -17,38 +17,45 @@ section! {
     [server] HttpConfig {
         /// Address of the API; port 0 picks a free port.
         listen: SocketAddr = SocketAddr::from(([127, 0, 0, 1], 8080)), Address;
-        /// Address of a separate listener for `/metrics`, `/healthz` and `/readyz`, which needs no credentials. If unset, the API serves
-        /// `/metrics`, and requires an API key with the scope `metrics:read`, unless `listen` is a loopback address and the request has
-        /// no forwarding header.
+        /// Address of a separate listener for `/metrics`, `/healthz` and `/readyz`, which needs no
+        /// credentials. If unset, the API serves `/metrics`, and requires an API key with the scope
+        /// `metrics:read`, unless `listen` is a loopback address and the request has no forwarding
+        /// header.
         metrics_listen: Option<SocketAddr> = None, Address;
         /// PEM file with the certificate chain. If unset, the server uses plain HTTP.
         tls_certificate: Option<PathBuf> = None, Path;
         /// PEM file with the certificate's private key.
         tls_key: Option<PathBuf> = None, Path;
-        /// Proxies whose forwarding header is trusted. The header is ignored from all other clients.
+        /// Proxies whose forwarding header is trusted. The header is ignored from all other
+        /// clients.
         trusted_proxies: Vec<IpNet> = Vec::new(), Networks;
         /// Header in which trusted proxies send the client's address. The other header is ignored.
         forwarded_header: ForwardedHeader = ForwardedHeader::XForwardedFor, Choice(&["x-forwarded-for", "forwarded"]);
         /// Web origins that may call the API from a browser; `*` allows all.
         cors_origins: Vec<String> = Vec::new(), Origins;
-        /// `max-age` of `Strict-Transport-Security`, which is sent over TLS only; 0 disables the header.
+        /// `max-age` of `Strict-Transport-Security`, which is sent over TLS only; 0 disables the
+        /// header.
         hsts_seconds: u64 = 31_536_000, Integer(0..=63_072_000);
-        /// Maximum number of open connections. At the limit, a new connection replaces the one that has waited longest for its client. If
-        /// all are busy, up to 100 extra connections serve only health checks and mitigations.
+        /// Maximum number of open connections. At the limit, a new connection replaces the one that
+        /// has waited longest for its client. If all are busy, up to 100 extra connections serve
+        /// only health checks and mitigations.
         max_connections: usize = 10_000, Integer(1..=1_000_000);
         /// Age at which a client is asked to open a new connection.
         max_connection_age_seconds: u64 = 3_600, Integer(1..=604_800);
-        /// Maximum memory for responses that clients have not read. Above it, the connections with the largest share are closed.
+        /// Maximum memory for responses that clients have not read. Above it, the connections with
+        /// the largest share are closed.
         max_unread_bytes: usize = 256 << 20, Integer(1_048_576..=1 << 40);
         /// Maximum number of concurrent requests. Further requests get 503 with `Retry-After`.
         max_in_flight: usize = 1_024, Integer(1..=100_000);
-        /// Maximum number of concurrent imports and exports. They count towards `max_in_flight` too.
+        /// Maximum number of concurrent imports and exports. They count towards `max_in_flight`
+        /// too.
         max_streams: usize = 16, Integer(1..=10_000);
         /// Maximum number of concurrent image uploads. They count towards `max_in_flight` too.
         max_uploads: usize = 16, Integer(1..=10_000);
         /// Maximum number of concurrent imports, exports and uploads of one API key or token.
         max_streams_per_key: usize = 8, Integer(1..=10_000);
-        /// Maximum number of concurrent image downloads. Further downloads get 503 with `Retry-After`.
+        /// Maximum number of concurrent image downloads. Further downloads get 503 with
+        /// `Retry-After`.
         max_downloads: usize = 256, Integer(1..=10_000);
         /// Maximum size of a request body. Imports are limited by line instead.
         max_body_bytes: usize = 1 << 20, Integer(1_024..=1 << 30);
@@ -56,31 +63,34 @@ section! {
         max_header_bytes: usize = 16 << 10, Integer(8_192..=1 << 20);
         /// Maximum number of header fields of a request.
         max_headers: usize = 64, Integer(10..=1_000);
-        /// Time allowed for a request's headers to arrive, counted from their first byte. For the first request, it is counted from when
-        /// the connection opens.
+        /// Time allowed for a request's headers to arrive, counted from their first byte. For the
+        /// first request, it is counted from when the connection opens.
         header_read_timeout_ms: u64 = 15_000, Integer(10..=3_600_000);
         /// Maximum wait for the next part of a request body.
         body_read_timeout_ms: u64 = 10_000, Integer(10..=3_600_000);
-        /// Time allowed for the server to respond, and for a client to read the next part of the response. Only the second limit applies to
-        /// imports and exports.
+        /// Time allowed for the server to respond, and for a client to read the next part of the
+        /// response. Only the second limit applies to imports and exports.
         request_timeout_ms: u64 = 15_000, Integer(10..=3_600_000);
-        /// Idle time after which a connection is closed. Keep it above your load balancer's idle timeout.
+        /// Idle time after which a connection is closed. Keep it above your load balancer's idle
+        /// timeout.
         idle_timeout_ms: u64 = 620_000, Integer(10..=3_600_000);
-        /// How long the server keeps accepting requests after SIGTERM, so that load balancers can notice that `/readyz` fails. Ctrl-C has
-        /// no delay.
+        /// How long the server keeps accepting requests after SIGTERM, so that load balancers can
+        /// notice that `/readyz` fails. Ctrl-C has no delay.
         shutdown_delay_ms: u64 = 5_000, Integer(0..=600_000);
         /// Time for open requests to finish after `shutdown_delay_ms`, or after Ctrl-C.
         drain_timeout_ms: u64 = 20_000, Integer(0..=3_600_000);
         /// Duration above which a request is logged at `info`.
         slow_request_ms: u64 = 1_000, Integer(10..=3_600_000);
-        /// `max-age` of products, lists, searches and categories that are read without credentials; with 0, caches revalidate each time.
+        /// `max-age` of products, lists, searches and categories that are read without credentials;
+        /// with 0, caches revalidate each time.
         product_max_age_seconds: u32 = 0, Integer(0..=86_400);
         /// How long the response to a request with an `Idempotency-Key` is kept.
         idempotency_retention_seconds: u64 = 86_400, Integer(60..=2_592_000);
     }
 }
 
-/// Reads a file that the configuration names. Rejects pipes and devices, because reading them can take for ever.
+/// Reads a file that the configuration names. Rejects pipes and devices, because reading them can
+/// take for ever.
 pub(crate) fn read_file(path: &Path) -> io::Result<Vec<u8>> {
     if std::fs::metadata(path)?.is_file() {
         std::fs::read(path)
@@ -124,7 +134,8 @@ impl HttpConfig {
         Duration::from_millis(self.request_timeout_ms)
     }
 
-    /// Longest time for which a handler may wait for an event. It is shorter than the request timeout, so that the response still arrives.
+    /// Longest time for which a handler may wait for an event. It is shorter than the request
+    /// timeout, so that the response still arrives.
     pub fn max_wait(&self) -> Duration {
         self.request_timeout() * 3 / 4
     }
@@ -147,10 +158,11 @@ section! {
     [auth] AuthConfig {
         /// Whether active products and categories can be read without a credential.
         anonymous_read: bool = true, Boolean;
-        /// Whether people can sign in with a password. Without passwords, they need the provider in `[oidc]`, or a link from
-        /// `stanchion people sign-in-link`.
+        /// Whether people can sign in with a password. Without passwords, they need the provider in
+        /// `[oidc]`, or a link from `stanchion people sign-in-link`.
         passwords: bool = true, Boolean;
-        /// File or URL of the JSON Web Key Set that verifies tokens. If unset, all tokens are rejected.
+        /// File or URL of the JSON Web Key Set that verifies tokens. If unset, all tokens are
+        /// rejected.
         jwks: Option<ServerUrl> = None, PathOrUrl;
         /// Required `iss` claim of a token.
         issuer: Option<String> = None, Text;
@@ -158,11 +170,11 @@ section! {
         audience: Option<String> = None, Text;
         /// Interval at which a key set is fetched again from its URL.
         jwks_refresh_seconds: u64 = 300, Integer(10..=86_400);
-        /// Maximum lifetime of an API key that is created with a token. A key that is created with another key expires no later than that
-        /// key.
+        /// Maximum lifetime of an API key that is created with a token. A key that is created with
+        /// another key expires no later than that key.
         key_max_days: u32 = 90, Integer(1..=3_660);
-        /// Secret used to hash API keys; it must be the same on all servers. If unset, a random secret is stored in the database. Changing
-        /// it invalidates all API keys.
+        /// Secret used to hash API keys; it must be the same on all servers. If unset, a random
+        /// secret is stored in the database. Changing it invalidates all API keys.
         secret: Option<Secret> = None, Secret;
     }
 }

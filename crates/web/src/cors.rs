@@ -80,7 +80,8 @@ pub(crate) fn layer(config: &HttpConfig) -> Result<Option<CorsLayer>, NotAnOrigi
     Ok(Some(layer))
 }
 
-/// Joins the `Vary` of the CORS layer with that of the route. nginx before 1.23 reads only the last one, and would mix up the variants.
+/// Joins the `Vary` of the CORS layer with that of the route. nginx before 1.23 reads only the last
+/// one, and would mix up the variants.
 pub(crate) async fn join_vary(mut response: Response) -> Response {
     let fields = response.headers().get_all(VARY).iter();
     let fields: Vec<&[u8]> = fields.map(HeaderValue::as_bytes).collect();
@@ -92,7 +93,8 @@ pub(crate) async fn join_vary(mut response: Response) -> Response {
     response
 }
 
-/// Parses an origin. It consists of scheme, host and port only, because browsers compare the whole text.
+/// Parses an origin. It consists of scheme, host and port only, because browsers compare the whole
+/// text.
 fn parse_origin(origin: &str) -> Result<HeaderValue, NotAnOrigin> {
     let uri: axum::http::Uri = origin.parse().map_err(|_| not_an_origin(origin))?;
     let bare = matches!(uri.scheme_str(), Some("http" | "https"))

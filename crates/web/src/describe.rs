@@ -55,7 +55,8 @@ pub(crate) fn document() -> OpenApi {
     document
 }
 
-/// Adds a schema. Panics if a different one has its name, because the document would describe one of them wrongly.
+/// Adds a schema. Panics if a different one has its name, because the document would describe one
+/// of them wrongly.
 pub(crate) fn add_schema(schemas: &mut Schemas, name: &str, schema: RefOr<Schema>) {
     assert!(
         schemas.get(name).is_none_or(|known| *known == schema),

@@ -1,6 +1,7 @@
 use tokio_util::sync::CancellationToken;
 
-/// Flag for a server that is about to stop. Readiness then fails, so that load balancers stop sending requests.
+/// Flag for a server that is about to stop. Readiness then fails, so that load balancers stop
+/// sending requests.
 #[derive(Clone, Debug, Default)]
 pub struct Draining(CancellationToken);
 

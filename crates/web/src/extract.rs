@@ -42,7 +42,8 @@ impl<T: DeserializeOwned, M: Module> FromRequest<Arc<M>> for Strict<T> {
     }
 }
 
-/// JSON body with a list of raw items. The handler passes each item to [`json::parse`], so that an invalid one does not affect the others.
+/// JSON body with a list of raw items. The handler passes each item to [`json::parse`], so that an
+/// invalid one does not affect the others.
 pub struct Bulk<T>(pub Strict<T>);
 
 impl<T: DeserializeOwned, M: Module> FromRequest<Arc<M>> for Bulk<T> {
@@ -82,7 +83,8 @@ impl<T: DeserializeOwned, M: Module> FromRequest<Arc<M>> for Optional<T> {
     }
 }
 
-/// JSON body of a route that needs no credentials. Anyone can send one, so it may have only 4 KiB, which must arrive within two seconds.
+/// JSON body of a route that needs no credentials. Anyone can send one, so it may have only 4 KiB,
+/// which must arrive within two seconds.
 pub struct Small<T>(pub T);
 
 impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Small<T> {
@@ -193,7 +195,8 @@ pub async fn named<S: Send + Sync, T>(
         .ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))
 }
 
-/// Query parameters as text, in their original order. Prefer [`Query`], which parses them into a struct.
+/// Query parameters as text, in their original order. Prefer [`Query`], which parses them into a
+/// struct.
 pub struct Parameters(Vec<(String, String)>);
 
 impl<S: Send + Sync> FromRequestParts<S> for Parameters {

@@ -2,9 +2,11 @@
 
 use std::fmt::Display;
 
-/// The log of a step that is repeated forever. It has one warning for each outage, and one line at its end.
+/// The log of a step that is repeated forever. It has one warning for each outage, and one line at
+/// its end.
 ///
-/// A warning for each attempt would flood the log while the database is down. Without any, a fault of only this step would go unnoticed.
+/// A warning for each attempt would flood the log while the database is down. Without any, a fault
+/// of only this step would go unnoticed.
 #[derive(Debug)]
 pub struct FailureLog {
     step: &'static str,

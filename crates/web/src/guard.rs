@@ -19,9 +19,11 @@ const MAX_RETRY_SECONDS: u64 = 30;
 stanchion_kernel::section! {
     /// `[guard]`: load shedding and mitigations.
     [guard] GuardSection {
-        /// Whether reads, writes and lists have adaptive concurrency limits. `server.max_in_flight` applies either way.
+        /// Whether reads, writes and lists have adaptive concurrency limits. `server.max_in_flight`
+        /// applies either way.
         adaptive: bool = ShedderConfig::default().enabled, Boolean;
-        /// Maximum time that a list request waits in the queue during an overload. Writes can wait four times as long, and reads six times.
+        /// Maximum time that a list request waits in the queue during an overload. Writes can wait
+        /// four times as long, and reads six times.
         max_wait_ms: u64 = millis(ShedderConfig::default().max_wait), Integer(1..=60_000);
         /// Maximum time to live of a mitigation.
         max_ttl_seconds: u64 = MitigationsConfig::new("").max_ttl.as_secs(), Integer(1..=604_800);
@@ -122,12 +124,14 @@ impl Guard {
         Ok(self.shedder.check(class, caller.id)?)
     }
 
-    /// Waits for a slot of the adaptive limit. Move it into work that can outlive the request, and release it with [`finish`].
+    /// Waits for a slot of the adaptive limit. Move it into work that can outlive the request, and
+    /// release it with [`finish`].
     ///
     /// # Errors
     /// `overloaded`.
     pub async fn admit(&self, class: Class, caller: &Caller) -> Result<Slot, Problem> {
-        // Requests that wait for the database can use up all permits, but a search does not need it.
+        // Requests that wait for the database can use up all permits, but a search does not need
+        // it.
         if caller.is_excess && caller.identity == Identity::Anonymous && class != Class::Searches {
             return Err(self.shedder.reject(class).into());
         }

@@ -1,4 +1,5 @@
-//! Compression of responses on threads for blocking work, so that the threads of the runtime stay free for other requests.
+//! Compression of responses on threads for blocking work, so that the threads of the runtime stay
+//! free for other requests.
 
 use std::io::{self, Write as _};
 use std::sync::Arc;
@@ -25,7 +26,8 @@ const COMPRESS_ABOVE: u64 = 1024;
 /// Storage for the compressed form of one body. Cheap to clone.
 ///
 /// Keep it with a cached body, and add a clone to the extensions of each response with this body. A
-/// [compressed route](crate::Route::compressed) then compresses the body only for the first request.
+/// [compressed route](crate::Route::compressed) then compresses the body only for the first
+/// request.
 #[derive(Clone, Debug, Default)]
 pub struct CompressOnce(Arc<OnceCell<Bytes>>);
 

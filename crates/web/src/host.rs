@@ -43,7 +43,8 @@ pub struct HostConfig {
     pub http: HttpConfig,
     /// `[guard]`.
     pub guard: GuardSection,
-    /// Name that distinguishes the processes of one machine when they confirm a mitigation, such as the address of a server.
+    /// Name that distinguishes the processes of one machine when they confirm a mitigation, such as
+    /// the address of a server.
     pub role: String,
 }
 
@@ -98,7 +99,8 @@ impl Host {
         })
     }
 
-    /// Ends the background tasks, and tells the other processes not to wait for confirmations of this one.
+    /// Ends the background tasks, and tells the other processes not to wait for confirmations of
+    /// this one.
     pub async fn close(&self) {
         self.stop.cancel();
         self.background.ended().await;

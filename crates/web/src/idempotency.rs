@@ -30,7 +30,8 @@ pub fn has_key(headers: &HeaderMap) -> bool {
     headers.contains_key(FIELD)
 }
 
-/// Rejects an idempotency key that the route would ignore, because its sender believes that a retry is safe.
+/// Rejects an idempotency key that the route would ignore, because its sender believes that a retry
+/// is safe.
 pub(crate) fn check_supported(route: &RouteInfo, headers: &HeaderMap) -> Result<(), Problem> {
     let is_write = matches!(route.method, "POST" | "PUT" | "PATCH" | "DELETE");
     if !is_write || route.has_idempotency_key || route.is_repeatable || !has_key(headers) {
@@ -45,7 +46,8 @@ pub(crate) fn check_supported(route: &RouteInfo, headers: &HeaderMap) -> Result<
 
 /// Reads the idempotency key of a request, if it has one.
 ///
-/// `target` is the path parameter of the route: a key that is used with another target, body or `If-Match` is rejected.
+/// `target` is the path parameter of the route: a key that is used with another target, body or
+/// `If-Match` is rejected.
 ///
 /// # Errors
 /// `bad-request` if the key does not have 1 to 255 visible ASCII characters, or occurs twice.
@@ -81,7 +83,8 @@ pub fn key(
 /// `write` gets a transaction if there is a key, and must then write in it.
 ///
 /// # Errors
-/// Those of `write`, `idempotency-key-reused`, `idempotency-in-progress`, and problems of the database.
+/// Those of `write`, `idempotency-key-reused`, `idempotency-in-progress`, and problems of the
+/// database.
 pub async fn once(
     host: &Host,
     key: Option<IdempotencyKey>,

@@ -1,4 +1,5 @@
-//! Strict JSON parser: rejects duplicate and unknown fields, and reports errors with a JSON Pointer.
+//! Strict JSON parser: rejects duplicate and unknown fields, and reports errors with a JSON
+//! Pointer.
 
 mod unique;
 
@@ -11,15 +12,16 @@ use crate::problem::{Problem, ProblemKind};
 /// Parses a document.
 ///
 /// # Errors
-/// `invalid-json` for invalid syntax, more than 127 levels of nesting or duplicate fields; `validation` with a JSON Pointer
-/// for a document that does not match `T`.
+/// `invalid-json` for invalid syntax, more than 127 levels of nesting or duplicate fields;
+/// `validation` with a JSON Pointer for a document that does not match `T`.
 pub fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Problem> {
     unique::check(body)?;
     json::from_slice(body).map_err(Problem::from)
 }
 
-/// Deserializes a field that can be omitted but not `null`. Use it with `#[serde(default, deserialize_with = "not_null")]` where the
-/// default is the widest action, because `null` is often the trace of a bug in the client.
+/// Deserializes a field that can be omitted but not `null`. Use it with
+/// `#[serde(default, deserialize_with = "not_null")]` where the default is the widest action,
+/// because `null` is often the trace of a bug in the client.
 pub fn not_null<'a, T: Deserialize<'a>, D: Deserializer<'a>>(
     value: D,
 ) -> Result<Option<T>, D::Error> {

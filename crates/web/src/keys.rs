@@ -1,7 +1,8 @@
 //! API keys. They are stored as keyed hashes and cached. A revocation updates the cache.
 //!
-//! A person's session is verified like an API key with the scopes of their role, and shares the cache. So it ends on all servers just as
-//! fast. It has a table of its own, and is neither listed nor revoked here.
+//! A person's session is verified like an API key with the scopes of their role, and shares the
+//! cache. So it ends on all servers just as fast. It has a table of its own, and is neither listed
+//! nor revoked here.
 
 mod cache;
 mod rows;
@@ -41,7 +42,8 @@ pub const MIGRATIONS: Migrations = migrations! {
 
 /// Topic of API keys in the change feed.
 pub const TOPIC: &str = "key";
-/// Purpose of the hash key. The key is derived from this text, so that another text makes all API keys invalid.
+/// Purpose of the hash key. The key is derived from this text, so that another text makes all API
+/// keys invalid.
 const HASH_CONTEXT: &str = "stanchion 2026-11 api key hash";
 /// Length of the tag of temporary keys. It leaves 192 bits of their secrets and hashes.
 const TAG_BYTES: usize = 8;
@@ -90,7 +92,8 @@ pub struct KeyRecord {
     pub(crate) session_of: Option<Uuid>,
 }
 
-/// Creator of an API key. Its text is the name of a caller, as in `key:ID`, `person:ID` or `token:SUBJECT`.
+/// Creator of an API key. Its text is the name of a caller, as in `key:ID`, `person:ID` or
+/// `token:SUBJECT`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum KeyCreator {
     /// Id of another key.
@@ -151,9 +154,10 @@ pub struct CreatedKey {
 
 /// API keys of a database. Cheap to clone.
 ///
-/// This server rejects a revoked key immediately, and other servers within a second. They learn of the revocation through the change
-/// feed. A server that has had no contact with the feed for almost a second reads each key from the database: before the
-/// request in [`Keys::verify`], and in the background for [`Keys::verify_read`].
+/// This server rejects a revoked key immediately, and other servers within a second. They learn of
+/// the revocation through the change feed. A server that has had no contact with the feed for
+/// almost a second reads each key from the database: before the request in [`Keys::verify`], and in
+/// the background for [`Keys::verify_read`].
 #[derive(Clone, Debug)]
 pub struct Keys {
     store: Store,
@@ -181,14 +185,16 @@ impl Keys {
         }
     }
 
-    /// Sets the time for which [`Keys::verify_read`] accepts known keys while the change feed cannot be read. The default is zero.
+    /// Sets the time for which [`Keys::verify_read`] accepts known keys while the change feed
+    /// cannot be read. The default is zero.
     #[must_use]
     pub fn valid_in_outage(mut self, validity: Duration) -> Self {
         self.read_validity = validity;
         self
     }
 
-    /// Verifies a key; `None` if it is missing, revoked or expired, or has another secret. The comparison takes constant time.
+    /// Verifies a key; `None` if it is missing, revoked or expired, or has another secret. The
+    /// comparison takes constant time.
     pub async fn verify(
         &self,
         id: Uuid,
@@ -220,9 +226,10 @@ impl Keys {
         Ok(Some(record))
     }
 
-    /// Like [`Keys::verify`], for requests that a cache may serve. A key that this server has verified never waits for the database,
-    /// because [`Keys::follow`] removes revoked keys. It stays valid for the time of [`Keys::valid_in_outage`] after the last successful
-    /// poll of the change feed.
+    /// Like [`Keys::verify`], for requests that a cache may serve. A key that this server has
+    /// verified never waits for the database, because [`Keys::follow`] removes revoked keys. It
+    /// stays valid for the time of [`Keys::valid_in_outage`] after the last successful poll of the
+    /// change feed.
     ///
     /// # Errors
     /// Errors of the database for all other keys.
@@ -237,8 +244,9 @@ impl Keys {
         }
     }
 
-    /// Like [`Keys::verify_read`], for an operator during an outage of up to 24 hours. The newest 100 keys with [`OPERATOR_SCOPE`] are
-    /// known before their first use. A known key waits for the database for 500 ms at most.
+    /// Like [`Keys::verify_read`], for an operator during an outage of up to 24 hours. The newest
+    /// 100 keys with [`OPERATOR_SCOPE`] are known before their first use. A known key waits for the
+    /// database for 500 ms at most.
     ///
     /// # Errors
     /// Errors of the database for all other keys.
@@ -258,27 +266,31 @@ impl Keys {
         }
     }
 
-    /// Whether [`Keys::verify`] needs a query for a secret that this server has not verified before.
+    /// Whether [`Keys::verify`] needs a query for a secret that this server has not verified
+    /// before.
     pub fn may_be_guess(&self, id: Uuid, secret: &[u8; 32]) -> bool {
         !self.cache.is_known(id, || self.hash(secret))
     }
 
-    /// Returns a key that this server has verified, unless it knows of a revocation. Needs no query.
+    /// Returns a key that this server has verified, unless it knows of a revocation. Needs no
+    /// query.
     pub(crate) fn recall(&self, id: Uuid, secret: &[u8; 32]) -> Option<Arc<KeyRecord>> {
         self.verify_in_outage(id, secret, OPERATOR_VALIDITY)
     }
 
-    /// Creates a key for the command line or the server itself. Requests use [`People::create_key`](crate::people::People::create_key),
-    /// which checks the caller.
+    /// Creates a key for the command line or the server itself. Requests use
+    /// [`People::create_key`](crate::people::People::create_key), which checks the caller.
     ///
     /// # Errors
-    /// Errors of the database, and [`CreateKeyError::InvalidCreator`] if the creator was revoked or has expired.
+    /// Errors of the database, and [`CreateKeyError::InvalidCreator`] if the creator was revoked or
+    /// has expired.
     pub async fn create(&self, new: NewKey) -> Result<CreatedKey, CreateKeyError> {
         self.commit_key(self.store.begin().await?, new, false, None)
             .await
     }
 
-    /// Creates a key that only this value and its clones accept. It is useless on other servers, after a restart and in a backup.
+    /// Creates a key that only this value and its clones accept. It is useless on other servers,
+    /// after a restart and in a backup.
     pub async fn create_temporary(&self, new: NewKey) -> Result<CreatedKey, CreateKeyError> {
         self.commit_key(self.store.begin().await?, new, true, None)
             .await
@@ -322,7 +334,8 @@ impl Keys {
         Ok(CreatedKey { record, secret })
     }
 
-    /// Lists up to `limit` keys, newest first, before the id `before`. Revoked and expired keys are included.
+    /// Lists up to `limit` keys, newest first, before the id `before`. Revoked and expired keys are
+    /// included.
     pub async fn list(
         &self,
         before: Option<Uuid>,
@@ -331,24 +344,26 @@ impl Keys {
         rows::list(&self.store, before.unwrap_or(Uuid::max()), limit).await
     }
 
-    /// Lists up to 1,000 valid keys that a key or a person has created, directly or through other keys.
+    /// Lists up to 1,000 valid keys that a key or a person has created, directly or through other
+    /// keys.
     pub async fn descendants(&self, id: Uuid) -> Result<Vec<KeyRecord>, StoreError> {
         rows::descendants(&self.store, id, MAX_DESCENDANTS).await
     }
 
-    /// Lists the ids of all keys that a person has created, directly or through other keys, whether they are valid or not.
+    /// Lists the ids of all keys that a person has created, directly or through other keys, whether
+    /// they are valid or not.
     pub async fn created_by_person(&self, person: Uuid) -> Result<Vec<Uuid>, StoreError> {
         rows::created_by_person(&self.store, person).await
     }
 
-    /// Revokes a key. Its descendants stay valid. Returns `false` if it does not exist or is already revoked. `by` is `None`
-    /// for the command line.
+    /// Revokes a key. Its descendants stay valid. Returns `false` if it does not exist or is
+    /// already revoked. `by` is `None` for the command line.
     pub async fn revoke(&self, id: Uuid, by: Option<&Caller>) -> Result<bool, StoreError> {
         Ok(self.revoke_some(id, false, by).await? > 0)
     }
 
-    /// Revokes a key and all keys that it has created, directly or through other keys. Returns the number of keys that were not
-    /// revoked before. After an error, another call continues.
+    /// Revokes a key and all keys that it has created, directly or through other keys. Returns the
+    /// number of keys that were not revoked before. After an error, another call continues.
     pub async fn revoke_with_descendants(
         &self,
         id: Uuid,
@@ -388,7 +403,8 @@ impl Keys {
         Ok(revoked.len())
     }
 
-    /// Commits a transaction that has ended these keys or sessions, and removes them from every server's cache.
+    /// Commits a transaction that has ended these keys or sessions, and removes them from every
+    /// server's cache.
     pub(crate) async fn commit_revocation(
         &self,
         mut tx: Tx,
@@ -406,7 +422,8 @@ impl Keys {
         committed
     }
 
-    /// Follows the change feed and keeps the cache up to date. Returns only if the feed cannot be opened.
+    /// Follows the change feed and keeps the cache up to date. Returns only if the feed cannot be
+    /// opened.
     ///
     /// # Errors
     /// Errors of the database at the start.
@@ -457,7 +474,8 @@ impl Keys {
         known.filter(|key| bool::from(key.hash.ct_eq(&self.hash(secret))))
     }
 
-    /// Hashes a secret. Another process does not recognize the tag of a temporary key, and so computes another hash.
+    /// Hashes a secret. Another process does not recognize the tag of a temporary key, and so
+    /// computes another hash.
     pub(crate) fn hash(&self, secret: &[u8; 32]) -> [u8; 32] {
         let mut hash = *blake3::keyed_hash(&self.hash_key, secret).as_bytes();
         if secret[..TAG_BYTES].ct_eq(&self.process_tag).into() {

@@ -1,22 +1,26 @@
 //! Selects the rate limits and buckets that apply to a request.
 //!
-//! A route can have several limits, and they depend on the caller. For example, anonymous visitors of `GET /v1/products` may have one
-//! bucket for each address, while the shop's backend has a larger one for its API key. [`RouteLimit`] describes one such limit. Each
-//! route sorts its limits into those for anonymous and for authenticated callers once, and a request takes its cost from all of its
-//! buckets or from none.
+//! A route can have several limits, and they depend on the caller. For example, anonymous visitors
+//! of `GET /v1/products` may have one bucket for each address, while the shop's backend has a
+//! larger one for its API key. [`RouteLimit`] describes one such limit. Each route sorts its limits
+//! into those for anonymous and for authenticated callers once, and a request takes its cost from
+//! all of its buckets or from none.
 //!
-//! The difficulty is that the limits depend on authentication, which needs a limit itself. Looking up an unknown API key takes a
-//! database query, so a client that sends random keys could load the database before any limit applies. Checking the anonymous limit
-//! first would be wrong too: visitors behind the backend's address could use it up, and lock out a valid API key.
+//! The difficulty is that the limits depend on authentication, which needs a limit itself. Looking
+//! up an unknown API key takes a database query, so a client that sends random keys could load the
+//! database before any limit applies. Checking the anonymous limit first would be wrong too:
+//! visitors behind the backend's address could use it up, and lock out a valid API key.
 //!
-//! The authenticator therefore skips the lookup only if the client's network has recently sent an unknown API key and its anonymous
-//! limit is exhausted. `ClientLimits` checks the latter without taking tokens. A request with refused credentials and no identity is
-//! then charged as an anonymous one. It must also pass a strict companion of each limit that fails open, so that the client gets no
-//! new burst of guesses when the limiter's backend loses its buckets.
+//! The authenticator therefore skips the lookup only if the client's network has recently sent an
+//! unknown API key and its anonymous limit is exhausted. `ClientLimits` checks the latter without
+//! taking tokens. A request with refused credentials and no identity is then charged as an
+//! anonymous one. It must also pass a strict companion of each limit that fails open, so that the
+//! client gets no new burst of guesses when the limiter's backend loses its buckets.
 //!
-//! A refused request pays only into the buckets of its own address and credentials. If it paid into those that callers share, anyone
-//! could use up a limit on a route that they may not even call. Some refusals depend on the request's content, and come only from the
-//! handler. The shared buckets then get their tokens back.
+//! A refused request pays only into the buckets of its own address and credentials. If it paid into
+//! those that callers share, anyone could use up a limit on a route that they may not even call.
+//! Some refusals depend on the request's content, and come only from the handler. The shared
+//! buckets then get their tokens back.
 
 mod stored;
 
@@ -208,7 +212,8 @@ impl RouteLimits {
         }
     }
 
-    /// Takes the cost of a request from all its limits, or from none. A request that `is_refused` can be the guess of a key.
+    /// Takes the cost of a request from all its limits, or from none. A request that `is_refused`
+    /// can be the guess of a key.
     pub(crate) async fn check(
         &self,
         limiter: &Limiter,
@@ -271,7 +276,8 @@ impl RouteLimits {
         if owned_checks.is_empty() {
             return LimitResult::Allowed(LimitHeaders::default());
         }
-        // A limit per credential is skipped for anonymous callers. Then, as with an override, the prepared policy header would be wrong.
+        // A limit per credential is skipped for anonymous callers. Then, as with an override, the
+        // prepared policy header would be wrong.
         let is_whole = owned_checks.len() == class.limits.len() && !has_override;
         match limiter.check_owned(owned_checks).await {
             Ok(verdict) => {

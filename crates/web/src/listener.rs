@@ -30,7 +30,8 @@ pub use tls::Certificate;
 const FIRST_PAUSE: Duration = Duration::from_millis(10);
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
-/// Marks a request on a connection above the maximum number. Only health checks and mitigations are served on it.
+/// Marks a request on a connection above the maximum number. Only health checks and mitigations are
+/// served on it.
 #[derive(Clone, Copy)]
 pub(crate) struct OnlyProbes;
 
@@ -90,7 +91,8 @@ impl Listener {
         })
     }
 
-    /// Asks clients to close their connections as soon as `draining` begins, while new requests are still served.
+    /// Asks clients to close their connections as soon as `draining` begins, while new requests are
+    /// still served.
     #[must_use]
     pub fn announce(mut self, draining: Draining) -> Self {
         self.draining = draining;
@@ -110,7 +112,8 @@ impl Listener {
     /// Serves `router` until `stop`, then waits for requests in flight until the drain timeout.
     #[inline(never)]
     pub fn serve(self, router: Router, stop: CancellationToken) -> BoxFuture<'static, Drained> {
-        // Boxed, so that the code of connections is compiled once, with the optimization level of this crate.
+        // Boxed, so that the code of connections is compiled once, with the optimization level of
+        // this crate.
         Box::pin(self.run(router, stop))
     }
 
@@ -161,7 +164,8 @@ impl Listener {
                 }
                 Err(error) if is_of_one_connection(&error) => {}
                 Err(error) => {
-                    // The process has no free file descriptors or memory. An immediate retry would fail too.
+                    // The process has no free file descriptors or memory. An immediate retry would
+                    // fail too.
                     counter!("stanchion_http_accept_errors_total").increment(1);
                     tracing::error!(%error, "cannot accept connections");
                     self.connections.make_room();

@@ -1,10 +1,12 @@
-//! The middleware around every route. A request passes these steps in order, and its response passes them backwards:
+//! The middleware around every route. A request passes these steps in order, and its response
+//! passes them backwards:
 //!
 //! 1. [`handle`]: admission, then the request id, trace, metrics and log line.
 //! 2. [`within_deadline`]: the timeout, and panics.
-//! 3. [`for_caller`]: authentication, rate limits, preconditions, idempotency keys that the route would ignore, replication, and the count
-//!    of refusals.
-//! 4. [`under_load`]: mitigations, the memory for the body and the adaptive concurrency limit, then the handler.
+//! 3. [`for_caller`]: authentication, rate limits, preconditions, idempotency keys that the route
+//!    would ignore, replication, and the count of refusals.
+//! 4. [`under_load`]: mitigations, the memory for the body and the adaptive concurrency limit, then
+//!    the handler.
 
 mod admission;
 mod bodies;
@@ -60,7 +62,8 @@ pub(crate) async fn handle(
     };
     let scope = RequestScope::begin(&route, &request, client.address);
     request.extensions_mut().insert(scope.trace);
-    // Boxed, because the large state of this future would otherwise be copied for rejected requests, too.
+    // Boxed, because the large state of this future would otherwise be copied for rejected
+    // requests, too.
     let response = Box::pin(within_deadline(&route, client, request, next));
     let response = match scope
         .calls
@@ -83,7 +86,8 @@ async fn within_deadline(
     let response = AssertUnwindSafe(for_caller(route, client, request, next)).catch_unwind();
     let mut response = pin!(response);
     let _permit = if client.is_excess {
-        // A cache hit is ready at once. Only a request that waits needs a permit, because it keeps its memory.
+        // A cache hit is ready at once. Only a request that waits needs a permit, because it keeps
+        // its memory.
         if let Some(response) = poll_immediate(&mut response).await {
             return response.map_err(|panic| route.panicked(panic.as_ref()));
         }
@@ -103,12 +107,14 @@ async fn within_deadline(
     response.map_err(|panic| route.panicked(panic.as_ref()))
 }
 
-/// Rate limits are checked before invalid credentials are rejected, so that guessing credentials is limited too.
+/// Rate limits are checked before invalid credentials are rejected, so that guessing credentials is
+/// limited too.
 async fn for_caller(route: &Middleware, client: Client, request: Request, next: Next) -> Response {
     let info = &route.route.info;
     let barrier = replication::applies_to(info).then(|| route.shared.store.barrier());
     let (caller, mut refusal) = route.authenticate(request.headers(), client).await;
-    // Credentials that cannot be verified reveal nothing, and their owner must learn of the outage instead of an anonymous quota.
+    // Credentials that cannot be verified reveal nothing, and their owner must learn of the outage
+    // instead of an anonymous quota.
     if let Some(outage) = refusal.take_if(|problem| problem.kind().status().is_server_error()) {
         return outage.into_response();
     }
@@ -145,7 +151,8 @@ async fn for_caller(route: &Middleware, client: Client, request: Request, next: 
     response
 }
 
-/// This step is the last one, so that a request holds no slot while it waits for the issuer of its token or for Redis.
+/// This step is the last one, so that a request holds no slot while it waits for the issuer of its
+/// token or for Redis.
 async fn under_load(
     route: &Middleware,
     client: Client,
@@ -188,7 +195,8 @@ async fn in_slot(
     response
 }
 
-/// Middleware for CORS preflights, which get their response before they reach a route. Other requests pass.
+/// Middleware for CORS preflights, which get their response before they reach a route. Other
+/// requests pass.
 pub(crate) async fn handle_preflight(
     middleware: State<Middleware>,
     request: Request,

@@ -8,10 +8,12 @@ use crate::host::Host;
 use crate::problem::ProblemKind;
 use crate::route::Route;
 
-/// A feature of the service, with its routes and its background tasks. Its handlers get it as `State<Arc<Self>>`.
+/// A feature of the service, with its routes and its background tasks. Its handlers get it as
+/// `State<Arc<Self>>`.
 #[async_trait]
 pub trait Module: Send + Sync + 'static {
-    /// Returns the routes. They need no instance, because the OpenAPI document is also created without a database.
+    /// Returns the routes. They need no instance, because the OpenAPI document is also created
+    /// without a database.
     fn routes() -> Vec<Route<Arc<Self>>>
     where
         Self: Sized;
@@ -36,6 +38,7 @@ pub trait Module: Send + Sync + 'static {
         Ok(())
     }
 
-    /// Saves state and returns leases, after the last request and the last background task have ended.
+    /// Saves state and returns leases, after the last request and the last background task have
+    /// ended.
     async fn stop(&self) {}
 }

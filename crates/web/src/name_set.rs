@@ -7,7 +7,8 @@ use stanchion_limiter::LimitName;
 /// Maximum number of queues, and of limits, that an API key names.
 const MAX_NAMES: usize = 100;
 
-/// Names of the queues, or of the rate limits, that the scopes of credentials apply to. The default allows all names.
+/// Names of the queues, or of the rate limits, that the scopes of credentials apply to. The default
+/// allows all names.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NameSet(Option<Arc<[String]>>);
 

@@ -1,15 +1,19 @@
 //! Staff accounts, their sessions, and the links that set their passwords.
 //!
-//! The rules here span several rows. Two owners must not remove each other at the same time, and a sign-in with the old password must not
-//! slip past a reset. Such writes are rare and short, so each one locks the whole table of people, and checks its rules under that lock.
-//! Reads never wait for it. Passwords are hashed beforehand, by the caller.
+//! The rules here span several rows. Two owners must not remove each other at the same time, and a
+//! sign-in with the old password must not slip past a reset. Such writes are rare and short, so
+//! each one locks the whole table of people, and checks its rules under that lock. Reads never wait
+//! for it. Passwords are hashed beforehand, by the caller.
 //!
-//! An API key outlives its creator, because checkout may depend on it. But when that person is removed, or gets another role or password,
-//! the key and its descendants become *orphaned*: they can no longer manage people or keys, or a removed owner would invite himself again.
-//! Keys are created under the same lock, so a stolen session cannot create one just after the password has changed.
+//! An API key outlives its creator, because checkout may depend on it. But when that person is
+//! removed, or gets another role or password, the key and its descendants become *orphaned*: they
+//! can no longer manage people or keys, or a removed owner would invite himself again. Keys are
+//! created under the same lock, so a stolen session cannot create one just after the password has
+//! changed.
 //!
-//! The demo prints a temporary API key, which must not lead to lasting access. So a link that is created with it is temporary too, and so
-//! are the password, the sessions and the API keys that follow from that link.
+//! The demo prints a temporary API key, which must not lead to lasting access. So a link that is
+//! created with it is temporary too, and so are the password, the sessions and the API keys that
+//! follow from that link.
 
 mod accounts;
 mod first_owner;
@@ -43,16 +47,20 @@ const SIGN_IN_LINK_LIFETIME: Duration = Duration::from_mins(15);
 const IDLE_TIMEOUT: Duration = Duration::from_hours(2);
 /// Time after which a session ends in any case.
 pub(crate) const SESSION_LIFETIME: Duration = Duration::from_hours(12);
-/// The same for a group's member, whose removal from the group we notice only at their next sign-in.
+/// The same for a group's member, whose removal from the group we notice only at their next
+/// sign-in.
 const GROUP_SESSION_LIFETIME: Duration = Duration::from_hours(1);
-/// Time after authenticating in which a session can change people, create API keys and end other sessions.
+/// Time after authenticating in which a session can change people, create API keys and end other
+/// sessions.
 const RECENT_SIGN_IN: Duration = Duration::from_mins(10);
-/// Number of sessions that a person can have. Expired ones count too, so the table needs no cleanup.
+/// Number of sessions that a person can have. Expired ones count too, so the table needs no
+/// cleanup.
 const MAX_SESSIONS: u32 = 10;
 
 /// The people of a shop. Cheap to clone.
 ///
-/// The parameter `by` is the caller who asks for a change, or `None` for the command line, which may do everything.
+/// The parameter `by` is the caller who asks for a change, or `None` for the command line, which
+/// may do everything.
 #[derive(Clone, Debug)]
 pub struct People {
     store: Store,
@@ -80,7 +88,8 @@ impl People {
         &self.methods
     }
 
-    /// Lists up to `limit` people, newest first, before the id `before`. Removed people are included.
+    /// Lists up to `limit` people, newest first, before the id `before`. Removed people are
+    /// included.
     pub async fn list(&self, before: Option<Uuid>, limit: u32) -> Result<Vec<Person>, StoreError> {
         let list = rows::list(before.unwrap_or(Uuid::max()), limit);
         self.read(list).await
@@ -108,8 +117,8 @@ impl People {
         found.pop().ok_or(PeopleError::InvalidLink)
     }
 
-    /// Adds a person without a password, and returns the link that sets it. Someone whose link has expired unused is invited again, with
-    /// the new name and role.
+    /// Adds a person without a password, and returns the link that sets it. Someone whose link has
+    /// expired unused is invited again, with the new name and role.
     pub async fn invite(
         &self,
         mut new: NewPerson,
@@ -145,7 +154,8 @@ impl People {
             .await
     }
 
-    /// Ends a person's credentials and sessions, which may have been stolen, and returns the link with which they choose new ones.
+    /// Ends a person's credentials and sessions, which may have been stolen, and returns the link
+    /// with which they choose new ones.
     pub async fn create_link(
         &self,
         id: Uuid,
@@ -161,8 +171,9 @@ impl People {
             .await
     }
 
-    /// Returns a link that starts a session without a password or the identity provider. It replaces the person's unused link, and ends
-    /// nothing else. Only the command line may call this, because the link bypasses the provider's second factor.
+    /// Returns a link that starts a session without a password or the identity provider. It
+    /// replaces the person's unused link, and ends nothing else. Only the command line may call
+    /// this, because the link bypasses the provider's second factor.
     pub async fn create_sign_in_link(&self, id: Uuid) -> Result<PasswordLink, PeopleError> {
         let (mut tx, person) = self.begin_change(id, None).await?;
         let token = Secret(self.keys.new_secret(false));
@@ -179,7 +190,8 @@ impl People {
         })
     }
 
-    /// Changes a person's name or role. A new role ends their sessions and links, and orphans their API keys.
+    /// Changes a person's name or role. A new role ends their sessions and links, and orphans their
+    /// API keys.
     pub async fn update(
         &self,
         id: Uuid,
@@ -223,7 +235,8 @@ impl People {
         self.get(id).await
     }
 
-    /// Removes a person, and ends their sessions and links. Their API keys are orphaned, but stay valid.
+    /// Removes a person, and ends their sessions and links. Their API keys are orphaned, but stay
+    /// valid.
     pub async fn remove(&self, id: Uuid, by: Option<&Caller>) -> Result<(), PeopleError> {
         let (mut tx, person) = self.begin_change(id, by).await?;
         self.require_other_owner(&mut tx, &person).await?;
@@ -234,7 +247,8 @@ impl People {
         Ok(self.commit(tx, [removed], &ended).await?)
     }
 
-    /// Creates an API key for a caller who may manage keys. It is temporary if the caller's credentials are.
+    /// Creates an API key for a caller who may manage keys. It is temporary if the caller's
+    /// credentials are.
     pub async fn create_key(&self, new: NewKey, by: &Caller) -> Result<CreatedKey, PeopleError> {
         let tx = self.begin_as(Some(by)).await?;
         let is_temporary = self.is_temporary(Some(by));
@@ -252,7 +266,8 @@ impl People {
             .await
     }
 
-    /// Checks that a caller may revoke API keys. That is urgent and grants nothing, so it needs neither the lock nor a recent sign-in.
+    /// Checks that a caller may revoke API keys. That is urgent and grants nothing, so it needs
+    /// neither the lock nor a recent sign-in.
     pub async fn check_revoker(&self, by: &Caller) -> Result<(), PeopleError> {
         if let Identity::Key(id) = by.identity
             && self.orphaned_keys(&[id]).await?.contains(&id)
@@ -267,7 +282,8 @@ impl People {
         Ok(self.begin_as(Some(by)).await?.rollback().await?)
     }
 
-    /// Starts a session for a person whose password the caller has verified. A `new_hash` replaces that password.
+    /// Starts a session for a person whose password the caller has verified. A `new_hash` replaces
+    /// that password.
     ///
     /// # Errors
     /// [`PeopleError::Unauthenticated`] if the password has changed since `verified` was read.
@@ -308,7 +324,8 @@ impl People {
             .await
     }
 
-    /// Restarts the idle timeout of a session that has not expired, unless it is that of a group's member.
+    /// Restarts the idle timeout of a session that has not expired, unless it is that of a group's
+    /// member.
     pub async fn extend_session(&self, id: Uuid) -> Result<(), StoreError> {
         rows::extend_session(&self.store, id, IDLE_TIMEOUT, SESSION_LIFETIME).await
     }
@@ -326,7 +343,8 @@ impl People {
             .await
     }
 
-    /// Ends one of the caller's own sessions. That needs a recent sign-in, or a thief could keep signing the person out.
+    /// Ends one of the caller's own sessions. That needs a recent sign-in, or a thief could keep
+    /// signing the person out.
     pub async fn end_session(&self, public_id: Uuid, by: &Caller) -> Result<(), PeopleError> {
         let current = by.session().ok_or(PeopleError::UnknownSession)?;
         let mut tx = self.begin_as(Some(by)).await?;
@@ -350,7 +368,8 @@ impl People {
         self.commit(tx, [ended], &[session]).await
     }
 
-    /// Commits a change with its entries in the audit log, and tells all servers which sessions it has ended.
+    /// Commits a change with its entries in the audit log, and tells all servers which sessions it
+    /// has ended.
     async fn commit(
         &self,
         mut tx: Tx,
@@ -381,7 +400,8 @@ impl People {
             .is_some_and(|record| self.keys.is_temporary(record))
     }
 
-    /// Takes the lock, and checks the caller again. A cache may accept a removed owner for another second, which is enough to invite a friend.
+    /// Takes the lock, and checks the caller again. A cache may accept a removed owner for another
+    /// second, which is enough to invite a friend.
     async fn begin_as(&self, by: Option<&Caller>) -> Result<Tx, PeopleError> {
         let mut tx = rows::lock(&self.store).await?;
         let Some(credential) = by.and_then(|caller| caller.record.as_ref()) else {
@@ -495,7 +515,8 @@ impl People {
         mut entries: Vec<Entry>,
         mut ended: Vec<Uuid>,
     ) -> Result<Session, PeopleError> {
-        // The browser overwrites its cookie, so only someone who has copied the old one could still use that session.
+        // The browser overwrites its cookie, so only someone who has copied the old one could still
+        // use that session.
         if let Some(cookie) = &browser.replaced {
             ended.extend(rows::delete_session_by_hash(&mut tx, self.keys.hash(&cookie.0)).await?);
         }
@@ -559,7 +580,8 @@ fn entry(actor: impl Into<Actor>, action: Action, person: &Person) -> Entry {
         .detail("email", person.email.as_str())
 }
 
-/// Checks that a caller would gain nothing from an account with this role: no scope, no queue, no rate limit and no time.
+/// Checks that a caller would gain nothing from an account with this role: no scope, no queue, no
+/// rate limit and no time.
 fn require_role(by: Option<&Caller>, role: Role) -> Result<(), PeopleError> {
     let Some(caller) = by else {
         return Ok(());

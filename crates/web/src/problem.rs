@@ -24,7 +24,8 @@ const RETRY_AFTER_SECONDS: u32 = 1;
 
 /// Error response.
 ///
-/// The response has no body at first, because the handler does not know the request id. The middleware writes the body.
+/// The response has no body at first, because the handler does not know the request id. The
+/// middleware writes the body.
 #[derive(Clone, Debug)]
 pub struct Problem(Box<Inner>);
 

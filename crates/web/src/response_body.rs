@@ -48,7 +48,8 @@ impl<T: Unpin> HttpBody for GuardedBody<T> {
     }
 }
 
-/// Size of the parts of a response. The HTTP library keeps at least one part of each unread response in memory.
+/// Size of the parts of a response. The HTTP library keeps at least one part of each unread
+/// response in memory.
 const PART_BYTES: usize = 16 * 1024;
 
 /// Body that returns its data in small parts.
@@ -111,7 +112,8 @@ impl HttpBody for Parts {
 
 /// Response body that is dropped, together with its guards, if the client stops reading.
 ///
-/// The HTTP library does not poll the body of a stalled client, so a separate task watches the progress.
+/// The HTTP library does not poll the body of a stalled client, so a separate task watches the
+/// progress.
 pub(crate) struct StallTimeout {
     shared: Arc<Mutex<Shared>>,
     _watch: AbortOnDropHandle<()>,
@@ -135,8 +137,8 @@ struct Shared {
 struct Stalled;
 
 impl StallTimeout {
-    /// Adds a stall timeout to a response. It fires after one to two intervals in which the client reads nothing. With
-    /// `also_source`, it fires too if the server has nothing to send.
+    /// Adds a stall timeout to a response. It fires after one to two intervals in which the client
+    /// reads nothing. With `also_source`, it fires too if the server has nothing to send.
     pub(crate) fn apply(response: Response, interval: Duration, also_source: bool) -> Response {
         response.map(|body| {
             if body.is_end_stream() {

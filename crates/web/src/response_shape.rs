@@ -1,9 +1,11 @@
 //! Lets a client send back the response of a newer release.
 //!
-//! During an upgrade, a client reads a product from a new server, changes its name, and saves it through an old one. If the new release has
-//! added `badge` to the page, a strict parser responds with 422, although the client has done nothing wrong. Ignoring every unknown field
-//! would instead hide a typo such as `nmae`. So we ignore them only in a body that has the *markers* of a response: fields such as
-//! `created_at`, which a body that was written by hand has no reason to contain.
+//! During an upgrade, a client reads a product from a new server, changes its name, and saves it
+//! through an old one. If the new release has added `badge` to the page, a strict parser responds
+//! with 422, although the client has done nothing wrong. Ignoring every unknown field would instead
+//! hide a typo such as `nmae`. So we ignore them only in a body that has the *markers* of a
+//! response: fields such as `created_at`, which a body that was written by hand has no reason to
+//! contain.
 //!
 //! The unknown fields are removed before the handler sees the body, so its parser stays strict.
 
@@ -26,7 +28,8 @@ use schemas::Schemas;
 
 pub use ignored::IgnoredFields;
 
-/// Fields that mark a view with converted prices or translated texts. Saving it would overwrite the originals.
+/// Fields that mark a view with converted prices or translated texts. Saving it would overwrite the
+/// originals.
 const VIEW_MARKERS: [&str; 2] = ["market", "locale"];
 const IS_A_VIEW: &str =
     "marks a view for one market or locale, which cannot be saved: read the original instead";
@@ -36,15 +39,18 @@ const ANY_KEY: &str = "*";
 /// The fields that this release knows in a response that clients send back.
 #[derive(Clone, Debug, Default)]
 pub struct ResponseShape {
-    /// Fields by which the object is recognized. Without any, it counts as a response if the object around it does.
+    /// Fields by which the object is recognized. Without any, it counts as a response if the object
+    /// around it does.
     markers: &'static [&'static str],
-    /// Fields of the object, or of each object in the list. There are none if the value is passed on as it is: a scalar, a map of plain
-    /// values, such as `attributes`, or an object that only requests have, such as `stock`.
+    /// Fields of the object, or of each object in the list. There are none if the value is passed
+    /// on as it is: a scalar, a map of plain values, such as `attributes`, or an object that only
+    /// requests have, such as `stock`.
     fields: BTreeMap<String, ResponseShape>,
 }
 
 impl ResponseShape {
-    /// Collects the fields of the response `R` and of the request body `B`. A body with all `markers` counts as a response.
+    /// Collects the fields of the response `R` and of the request body `B`. A body with all
+    /// `markers` counts as a response.
     pub fn new<R: ToSchema, B: ToSchema>(markers: &'static [&'static str]) -> Self {
         let mut shape = Schemas::of::<R>().shape();
         shape.add_request(Schemas::of::<B>().shape());
@@ -52,7 +58,8 @@ impl ResponseShape {
         shape
     }
 
-    /// Leaves these top-level fields to the handler, which checks or rejects them although neither schema has them.
+    /// Leaves these top-level fields to the handler, which checks or rejects them although neither
+    /// schema has them.
     #[must_use]
     pub fn keeping(mut self, names: &[&str]) -> Self {
         for name in names {
@@ -61,15 +68,16 @@ impl ResponseShape {
         self
     }
 
-    /// Recognizes the objects in a top-level field by their own markers. A client may put them into a body of its own, or add one of its
-    /// own to a response.
+    /// Recognizes the objects in a top-level field by their own markers. A client may put them into
+    /// a body of its own, or add one of its own to a response.
     #[must_use]
     pub fn with_part(mut self, name: &str, markers: &'static [&'static str]) -> Self {
         self.fields.entry(name.to_owned()).or_default().markers = markers;
         self
     }
 
-    /// Removes the unknown fields from a document that is recognized as a response, and leaves any other as it is.
+    /// Removes the unknown fields from a document that is recognized as a response, and leaves any
+    /// other as it is.
     ///
     /// # Errors
     /// [`JsonError::Value`] if the document has `market` or `locale`.
@@ -94,7 +102,8 @@ impl ResponseShape {
         }
     }
 
-    /// Visits the value at `path`. An error is the JSON Pointer of a view's marker within that value.
+    /// Visits the value at `path`. An error is the JSON Pointer of a view's marker within that
+    /// value.
     fn visit(
         &self,
         value: &mut Value,
@@ -168,7 +177,8 @@ impl ResponseShape {
     }
 }
 
-/// Removes the unknown fields from the body of a request, and names them in its response. The middleware has already read the body.
+/// Removes the unknown fields from the body of a request, and names them in its response. The
+/// middleware has already read the body.
 pub(crate) async fn handle(
     State(shape): State<Arc<ResponseShape>>,
     request: Request,

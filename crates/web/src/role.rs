@@ -1,7 +1,8 @@
 //! Roles of people, which are names for sets of scopes.
 //!
-//! A person's row has only the role's name, and a release gives no scopes to a name that it does not know. Do not store a new role as an
-//! older one with an extra column: an older server would change only the first half.
+//! A person's row has only the role's name, and a release gives no scopes to a name that it does
+//! not know. Do not store a new role as an older one with an extra column: an older server would
+//! change only the first half.
 
 use std::str::FromStr;
 
@@ -10,8 +11,9 @@ use utoipa::ToSchema;
 
 use crate::scope::Scope;
 
-/// A person's role. An `owner` has all scopes. A `manager` has `catalog:write` and `stock:write`, an `editor` has `catalog:write` and
-/// `stock:read`, `warehouse` has `catalog:read` and `stock:write`, and a `viewer` has `catalog:read` and `stock:read`.
+/// A person's role. An `owner` has all scopes. A `manager` has `catalog:write` and `stock:write`,
+/// an `editor` has `catalog:write` and `stock:read`, `warehouse` has `catalog:read` and
+/// `stock:write`, and a `viewer` has `catalog:read` and `stock:read`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 #[schema(as = PersonRole)]

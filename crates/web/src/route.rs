@@ -1,4 +1,5 @@
-//! The declaration of a route: its handler, its access, and the way in which the middleware treats it.
+//! The declaration of a route: its handler, its access, and the way in which the middleware treats
+//! it.
 
 use std::sync::Arc;
 
@@ -57,13 +58,17 @@ pub struct RouteInfo {
     pub class: Class,
     /// Limits on concurrency and time.
     pub kind: RouteKind,
-    /// Whether the OpenAPI operation declares `If-Match`, which obliges the handler to evaluate it. Other writes refuse the header.
+    /// Whether the OpenAPI operation declares `If-Match`, which obliges the handler to evaluate it.
+    /// Other writes refuse the header.
     pub has_if_match: bool,
-    /// Whether the OpenAPI operation declares `Idempotency-Key`, which obliges the handler to honor it.
+    /// Whether the OpenAPI operation declares `Idempotency-Key`, which obliges the handler to honor
+    /// it.
     pub has_idempotency_key: bool,
-    /// Which of the parameters `market` and `locale` the OpenAPI operation does not declare. A route of the catalog refuses those.
+    /// Which of the parameters `market` and `locale` the OpenAPI operation does not declare. A
+    /// route of the catalog refuses those.
     pub unsupported_views: Vec<&'static str>,
-    /// Whether the route is a write that is [safe to repeat](Route::repeatable) without an idempotency key.
+    /// Whether the route is a write that is [safe to repeat](Route::repeatable) without an
+    /// idempotency key.
     pub is_repeatable: bool,
     /// Whether large responses are [compressed](Route::compressed).
     pub is_compressed: bool,
@@ -76,21 +81,26 @@ pub struct RouteInfo {
 pub enum RouteKind {
     /// Limited in concurrency and time.
     Ordinary,
-    /// Like `Ordinary`, but most requests need no statement of their own. The handler takes a slot of the adaptive limit if necessary.
-    /// A `GET` request reaches it even if the server is overloaded, so that a cache hit is not shed.
+    /// Like `Ordinary`, but most requests need no statement of their own. The handler takes a slot
+    /// of the adaptive limit if necessary. A `GET` request reaches it even if the server is
+    /// overloaded, so that a cache hit is not shed.
     Light,
     /// Like `Ordinary`, but waiting is expected, so that slow requests are not logged.
     LongPoll,
-    /// Limited in concurrency until the end of the response body. It has a stall timeout for the client instead of a timeout.
+    /// Limited in concurrency until the end of the response body. It has a stall timeout for the
+    /// client instead of a timeout.
     Stream,
     /// Like `Stream`, with its own concurrency limit.
     Upload,
-    /// Like `Ordinary` until the response headers. The response body has its own concurrency limit and a stall timeout.
+    /// Like `Ordinary` until the response headers. The response body has its own concurrency limit
+    /// and a stall timeout.
     Download,
-    /// Has its own concurrency limits, in total and for each network, instead of a share of the server's. So an overload cannot keep an
-    /// owner out, and a flood of sign-ins takes no permit from checkout. Waiting is expected, as for `LongPoll`.
+    /// Has its own concurrency limits, in total and for each network, instead of a share of the
+    /// server's. So an overload cannot keep an owner out, and a flood of sign-ins takes no permit
+    /// from checkout. Waiting is expected, as for `LongPoll`.
     SignIn,
-    /// Health check or metrics. Succeeds even if the server is overloaded, and is also served at `server.metrics_listen`.
+    /// Health check or metrics. Succeeds even if the server is overloaded, and is also served at
+    /// `server.metrics_listen`.
     Probe,
 }
 
@@ -138,7 +148,8 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
         }
     }
 
-    /// Declares a page for browsers, which needs no credentials and is not part of the OpenAPI document.
+    /// Declares a page for browsers, which needs no credentials and is not part of the OpenAPI
+    /// document.
     pub fn page<T: 'static>(path: &str, handler: impl Handler<T, S>) -> Self {
         Self {
             info: RouteInfo::open("GET", path, Class::Lists),
@@ -149,7 +160,8 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
         .compressed()
     }
 
-    /// Marks a page that an operator needs during an incident. No mitigation or rate limit applies, and it is shed last.
+    /// Marks a page that an operator needs during an incident. No mitigation or rate limit applies,
+    /// and it is shed last.
     #[must_use]
     pub fn for_operators(mut self) -> Self {
         self.info.class = Class::Control;
@@ -163,36 +175,42 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
         self
     }
 
-    /// Marks a write as safe to repeat, so that it accepts an `Idempotency-Key` without needing it, and the clients retry it.
+    /// Marks a write as safe to repeat, so that it accepts an `Idempotency-Key` without needing it,
+    /// and the clients retry it.
     ///
-    /// A repeat must get an equivalent response and do no harm, even if other requests came in between. Completing a job is safe, because
-    /// its lease is never used again. A `PUT` is not, because a late repeat overwrites a newer value.
+    /// A repeat must get an equivalent response and do no harm, even if other requests came in
+    /// between. Completing a job is safe, because its lease is never used again. A `PUT` is not,
+    /// because a late repeat overwrites a newer value.
     #[must_use]
     pub fn repeatable(mut self) -> Self {
         self.info.is_repeatable = true;
         self
     }
 
-    /// Marks a write whose effect need not survive a failover, such as a rate limit check, so that the middleware does not wait for the
-    /// database's standby. The routes of operators are always volatile, because they must work while the database does not.
+    /// Marks a write whose effect need not survive a failover, such as a rate limit check, so that
+    /// the middleware does not wait for the database's standby. The routes of operators are always
+    /// volatile, because they must work while the database does not.
     #[must_use]
     pub fn volatile(mut self) -> Self {
         self.info.is_durable = false;
         self
     }
 
-    /// Compresses the response. This pays for lists, but would delay the lines of a stream that reports progress.
+    /// Compresses the response. This pays for lists, but would delay the lines of a stream that
+    /// reports progress.
     #[must_use]
     pub fn compressed(mut self) -> Self {
         self.info.is_compressed = true;
         self
     }
 
-    /// Marks a `PUT` whose body can be a response that the client has read, possibly from a newer release. The unknown fields of such a
-    /// body do not reach the handler, and the header `Ignored-Fields` names them.
+    /// Marks a `PUT` whose body can be a response that the client has read, possibly from a newer
+    /// release. The unknown fields of such a body do not reach the handler, and the header
+    /// `Ignored-Fields` names them.
     ///
     /// # Panics
-    /// If the route needs no API key, because the middleware does not bound the body of an anonymous caller.
+    /// If the route needs no API key, because the middleware does not bound the body of an
+    /// anonymous caller.
     #[must_use]
     pub fn accepts_response(mut self, shape: ResponseShape) -> Self {
         assert!(

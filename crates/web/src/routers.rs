@@ -20,14 +20,16 @@ use crate::route::{Route, RouteInfo, RouteKind};
 pub struct Routers {
     /// Router for `server.listen`.
     pub public: Router,
-    /// Router for `server.metrics_listen`: the probes, without credentials. Clients of the API cannot use up its connections.
+    /// Router for `server.metrics_listen`: the probes, without credentials. Clients of the API
+    /// cannot use up its connections.
     pub monitoring: Router,
     /// The routes of `public`.
     pub routes: Vec<RouteInfo>,
 }
 
 impl Routers {
-    /// Creates the routers. Install the metrics recorder first, because this creates the metrics of the routes.
+    /// Creates the routers. Install the metrics recorder first, because this creates the metrics of
+    /// the routes.
     ///
     /// # Errors
     /// If an entry of `server.cors_origins` is invalid.
@@ -57,8 +59,8 @@ impl Routers {
     }
 }
 
-/// A probe with a scope, such as `/metrics`, moves to the separate listener if there is one. A direct request on loopback needs no
-/// credentials.
+/// A probe with a scope, such as `/metrics`, moves to the separate listener if there is one. A
+/// direct request on loopback needs no credentials.
 fn on_public_listener(mut route: Route, http: &HttpConfig) -> Option<Route> {
     if route.info.kind == RouteKind::Probe
         && let Some(scope) = route.info.access.scope()

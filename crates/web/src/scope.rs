@@ -125,8 +125,8 @@ impl PartialSchema for Scope {
 
 impl ToSchema for Scope {}
 
-/// Set of scopes. Writing includes reading, `catalog:write` also `markets:read`, `jobs:admin` includes `jobs:read`, and
-/// `telemetry:peer` includes `telemetry:write`.
+/// Set of scopes. Writing includes reading, `catalog:write` also `markets:read`, `jobs:admin`
+/// includes `jobs:read`, and `telemetry:peer` includes `telemetry:write`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ScopeSet(u32);
 
@@ -136,7 +136,8 @@ impl ScopeSet {
         Scope::ALL.into_iter().collect()
     }
 
-    /// Set of the known scopes in `names`. Unknown names are ignored, because tokens can have scopes of other services.
+    /// Set of the known scopes in `names`. Unknown names are ignored, because tokens can have
+    /// scopes of other services.
     pub fn known<'a>(names: impl IntoIterator<Item = &'a str>) -> Self {
         names
             .into_iter()

@@ -3,7 +3,8 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 
-/// 256 secret bits. The type implements neither `Debug` nor `Display`, so it cannot end up in a log by accident.
+/// 256 secret bits. The type implements neither `Debug` nor `Display`, so it cannot end up in a log
+/// by accident.
 pub struct Secret(pub [u8; 32]);
 
 impl Secret {

@@ -15,7 +15,8 @@ use tokio::sync::OnceCell;
 use crate::gzip::accepts_gzip;
 use crate::problem::{Problem, ProblemKind};
 
-/// File that is sent from memory. It is converted to the other encoding once, at the first request for it.
+/// File that is sent from memory. It is converted to the other encoding once, at the first request
+/// for it.
 pub struct StaticFile {
     media_type: HeaderValue,
     plain: OnceCell<Bytes>,

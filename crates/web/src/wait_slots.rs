@@ -9,8 +9,8 @@ use crate::problem::{Problem, ProblemKind};
 /// Number of slots that a caller may have for each one that stays free.
 const SLOTS_PER_FREE_SLOT: usize = 3;
 
-/// Slots for requests that wait. A caller gets at most three quarters of the slots that the others leave, so that a fleet can share
-/// one key and other keys still find room.
+/// Slots for requests that wait. A caller gets at most three quarters of the slots that the others
+/// leave, so that a fleet can share one key and other keys still find room.
 pub struct WaitSlots {
     max: usize,
     taken: Mutex<HashMap<Identity, usize>>,

@@ -1,5 +1,6 @@
 #![no_main]
-//! Images beyond the limits are rejected by their header, from the first part of the file and from the whole file.
+//! Images beyond the limits are rejected by their header, from the first part of the file and from
+//! the whole file.
 
 use libfuzzer_sys::fuzz_target;
 use stanchion_media::{Extent, Pipeline};

@@ -1,5 +1,6 @@
 #![no_main]
-//! A line is parsed or rejected. A valid product is still the same after it was written and parsed again.
+//! A line is parsed or rejected. A valid product is still the same after it was written and parsed
+//! again.
 
 use libfuzzer_sys::fuzz_target;
 use serde_json::{Value, json};

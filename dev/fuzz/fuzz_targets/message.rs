@@ -1,5 +1,6 @@
 #![no_main]
-//! In each format, a message is rejected or becomes valid jobs with the kind and the queue of its source.
+//! In each format, a message is rejected or becomes valid jobs with the kind and the queue of its
+//! source.
 
 use libfuzzer_sys::fuzz_target;
 use serde_json::json;

@@ -1,5 +1,6 @@
 #![no_main]
-//! No OTLP request, and no file of Jaeger or Tempo, causes a panic in the decoder, the window or the runbook.
+//! No OTLP request, and no file of Jaeger or Tempo, causes a panic in the decoder, the window or
+//! the runbook.
 
 use libfuzzer_sys::fuzz_target;
 use stanchion_incident::ingest::otlp::{Encoding, Signal, read_json};

@@ -1,5 +1,6 @@
 #![no_main]
-//! A category's rule is parsed or rejected. No condition is silently left out, which would list other products than the merchant chose.
+//! A category's rule is parsed or rejected. No condition is silently left out, which would list
+//! other products than the merchant chose.
 
 use libfuzzer_sys::fuzz_target;
 use stanchion_catalog::CategoryRule;

@@ -40,8 +40,9 @@ pub(crate) fn of_family(pid: u32) -> f64 {
     used.own + used.ended + alive
 }
 
-/// Waits until the machine is nearly idle, for at most a minute. Otherwise the work that one measurement leaves behind, such as a vacuum or
-/// a merge of the search index, would slow down the next one. `LAB_NO_WAIT` skips the wait.
+/// Waits until the machine is nearly idle, for at most a minute. Otherwise the work that one
+/// measurement leaves behind, such as a vacuum or a merge of the search index, would slow down the
+/// next one. `LAB_NO_WAIT` skips the wait.
 #[expect(
     clippy::disallowed_methods,
     reason = "the load is measured over an interval"

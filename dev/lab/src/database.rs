@@ -29,7 +29,8 @@ impl Database {
         }
     }
 
-    /// Creates an empty database, in the PostgreSQL server or in a new directory within `directory`.
+    /// Creates an empty database, in the PostgreSQL server or in a new directory within
+    /// `directory`.
     pub(crate) async fn empty(
         self,
         postgres: &Postgres,

@@ -34,7 +34,8 @@ struct Lab {
 enum Benchmark {
     /// Measure carts, checkouts and edits beside plain SQL, and a mixed day of a shop.
     Shop(benchmarks::shop::Options),
-    /// Compare this version with the previous release, across a network, behind a pooler and on one machine.
+    /// Compare this version with the previous release, across a network, behind a pooler and on one
+    /// machine.
     Releases(benchmarks::shop::releases::Options),
     /// Run the shop day for an hour on both databases, and check that nothing but the data grows.
     Soak(benchmarks::soak::Options),
@@ -47,7 +48,8 @@ enum Benchmark {
     /// Run a server process for the benchmark `limiter`.
     #[command(hide = true)]
     LimiterWorker(benchmarks::limiter::worker::Options),
-    /// Compare Stanchion with Vendure, PocketBase, River, graphile-worker, gubernator and Meilisearch.
+    /// Compare Stanchion with Vendure, PocketBase, River, graphile-worker, gubernator and
+    /// Meilisearch.
     Peers(benchmarks::peers::Options),
     /// Measure the cache, and compare it with the usual implementations.
     Cache(benchmarks::cache::Options),

@@ -18,8 +18,9 @@ pub(crate) struct Data {
 }
 
 impl Data {
-    /// Uses `catalog.ndjson` and `queries.txt` in the directory `given`. Without one, it writes demo products with `count` variants
-    /// to `scratch`, and the first three words of each name as a query.
+    /// Uses `catalog.ndjson` and `queries.txt` in the directory `given`. Without one, it writes
+    /// demo products with `count` variants to `scratch`, and the first three words of each name as
+    /// a query.
     pub(crate) fn new(given: Option<&Path>, scratch: &Path, count: usize) -> anyhow::Result<Self> {
         let directory = given.unwrap_or(scratch);
         let data = Self {

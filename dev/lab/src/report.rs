@@ -6,7 +6,8 @@ use stanchion_kernel::AtomicFile;
 
 /// Directory of the published reports, relative to the root of the repository.
 pub(crate) const DIRECTORY: &str = "dev/lab/reports";
-/// Directory of their charts. The handbook shows them too, and mdBook copies only the files below `docs`.
+/// Directory of their charts. The handbook shows them too, and mdBook copies only the files below
+/// `docs`.
 const CHARTS: &str = "docs/benchmarks";
 const TABLE_HEAD: &str =
     "| measurement | result | comparison in the same run | target | met |\n|---|---|---|---|---|\n";
@@ -99,8 +100,8 @@ impl Report {
         text + &self.sections
     }
 
-    /// Prints the report, and writes `NAME.md` to `directory`, with the command line of this run. If the file exists, the
-    /// handwritten text above its table is kept.
+    /// Prints the report, and writes `NAME.md` to `directory`, with the command line of this run.
+    /// If the file exists, the handwritten text above its table is kept.
     pub(crate) fn write(&self, directory: &Path, name: &str) -> anyhow::Result<()> {
         eprintln!("{}", self.markdown(""));
         std::fs::create_dir_all(directory)?;
@@ -113,7 +114,8 @@ impl Report {
     }
 }
 
-/// Returns the path of a chart, and the link to it from a report in `directory`. Only a published report replaces the handbook's chart.
+/// Returns the path of a chart, and the link to it from a report in `directory`. Only a published
+/// report replaces the handbook's chart.
 pub(crate) fn chart(directory: &Path, name: &str) -> (PathBuf, String) {
     if directory == Path::new(DIRECTORY) {
         let link = format!("../../../{CHARTS}/{name}");
@@ -123,7 +125,8 @@ pub(crate) fn chart(directory: &Path, name: &str) -> (PathBuf, String) {
     }
 }
 
-/// Returns the text between a report's first two paragraphs (its title and the machine) and its table.
+/// Returns the text between a report's first two paragraphs (its title and the machine) and its
+/// table.
 fn introduction(report: &str) -> Option<&str> {
     let (head, _) = report.split_once(TABLE_HEAD)?;
     head.splitn(3, "\n\n").nth(2)

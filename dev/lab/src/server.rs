@@ -39,7 +39,8 @@ const START: Duration = Duration::from_mins(5);
 const COMMAND: Duration = Duration::from_mins(15);
 
 impl Binary {
-    /// Builds the binary as for a release, with all features. `LAB_SERVER_BINARY` names a binary to use instead.
+    /// Builds the binary as for a release, with all features. `LAB_SERVER_BINARY` names a binary to
+    /// use instead.
     pub(crate) fn build() -> anyhow::Result<Self> {
         let arguments = ["--package", "stanchion", "--features", "full"];
         Self::at(&executable("LAB_SERVER_BINARY", "stanchion", &arguments)?)
@@ -63,8 +64,8 @@ impl Binary {
         Self { wrapper, ..self }
     }
 
-    /// Creates a command that uses `database` and temporary directories for its images and its search index. All other settings that
-    /// affect the speed have their defaults.
+    /// Creates a command that uses `database` and temporary directories for its images and its
+    /// search index. All other settings that affect the speed have their defaults.
     pub(crate) fn command(&self, database: &str, arguments: &[&str]) -> Process {
         // An image store belongs to one database.
         let directory = database.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
@@ -97,7 +98,8 @@ impl Binary {
         self.serve_with(database, more, &[]).await
     }
 
-    /// Starts a server with further environment variables, and waits until it is ready and can search.
+    /// Starts a server with further environment variables, and waits until it is ready and can
+    /// search.
     pub(crate) async fn serve_with(
         &self,
         database: &str,
@@ -111,7 +113,8 @@ impl Binary {
         let command = command.envs(variables.iter().copied());
         let process = stanchion_testkit::Server::start(command).await;
         wait_until_up(&listen, "/readyz").await?;
-        // A server is ready before it has its search index, whose build would disturb every measurement.
+        // A server is ready before it has its search index, whose build would disturb every
+        // measurement.
         let has_index = async {
             while get(&listen, "/v1/search?limit=1")
                 .await?
@@ -197,8 +200,8 @@ impl Server {
     }
 }
 
-/// Returns the path in the environment variable `variable`. Without one, it builds the binary `name` with `--release` and
-/// further arguments for cargo.
+/// Returns the path in the environment variable `variable`. Without one, it builds the binary
+/// `name` with `--release` and further arguments for cargo.
 pub(crate) fn executable(
     variable: &str,
     name: &str,

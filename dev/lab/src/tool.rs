@@ -4,7 +4,8 @@ use std::process::Command;
 
 use anyhow::{Context as _, ensure};
 
-/// Runs a command to its end, and returns its standard output. `package` is the name under which the tool is installed.
+/// Runs a command to its end, and returns its standard output. `package` is the name under which
+/// the tool is installed.
 pub(crate) fn bytes(command: &mut Command, package: &str) -> anyhow::Result<Vec<u8>> {
     let tool = command.get_program().display().to_string();
     let missing = || format!("cannot start {tool}; install {package}");

@@ -1,4 +1,5 @@
-//! The crate `stanchion-cache` beside the usual ways to cache products. `cargo lab cache` runs the same simulation for longer.
+//! The crate `stanchion-cache` beside the usual ways to cache products. `cargo lab cache` runs the
+//! same simulation for longer.
 
 mod comparison;
 mod database;

@@ -1,7 +1,7 @@
 //! A concurrency limit in front of a backend with a fixed number of workers and an unbounded queue.
 //!
-//! The loop is closed: each client sends its next request as soon as the limit permits it. Each case has a disturbance, time to adapt,
-//! and a judged period.
+//! The loop is closed: each client sends its next request as soon as the limit permits it. Each
+//! case has a disturbance, time to adapt, and a judged period.
 
 mod wrong;
 
@@ -60,7 +60,8 @@ pub struct Figures {
     pub goodput: f64,
     /// 95th percentile of the latency, as a multiple of the value without load.
     pub p95: f64,
-    /// Ratio of the 85th to the 15th percentile of the limit. One is subtracted from the 85th, because the limit is rounded.
+    /// Ratio of the 85th to the 15th percentile of the limit. One is subtracted from the 85th,
+    /// because the limit is rounded.
     pub swing: f64,
 }
 
@@ -127,8 +128,8 @@ impl Backend {
 /// Runs a case with the real limit, or with a wrong one.
 ///
 /// # Errors
-/// If the goodput is below 90 % of the capacity, the p95 is more than twice the value without load, or the limit oscillates. Also if
-/// the limit grows without load, or does not fall during timeouts.
+/// If the goodput is below 90 % of the capacity, the p95 is more than twice the value without load,
+/// or the limit oscillates. Also if the limit grows without load, or does not fall during timeouts.
 pub fn run(case: Case, seed: u64, wrong: Option<Wrong>) -> Result<Figures, Breach> {
     let mut limit = wrong::limit(wrong);
     let mut backend = Backend::new(seed);

@@ -1,4 +1,5 @@
-//! A bad day of a job queue: an import arrives during an outage, and one of its jobs kills its workers.
+//! A bad day of a job queue: an import arrives during an outage, and one of its jobs kills its
+//! workers.
 
 mod comparison;
 mod queue;

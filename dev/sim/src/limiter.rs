@@ -1,4 +1,5 @@
-//! The limiter with its leases, on a Redis that fails over or on a database that restarts, over an unreliable network.
+//! The limiter with its leases, on a Redis that fails over or on a database that restarts, over an
+//! unreliable network.
 
 mod client;
 mod comparison;

@@ -1,6 +1,7 @@
 //! A quota with receipts, on a database whose clock jumps in both directions.
 //!
-//! The database runs one transaction after another, so the seed decides the order of the calls instead of the timing of a network.
+//! The database runs one transaction after another, so the seed decides the order of the calls
+//! instead of the timing of a network.
 
 mod database;
 mod oracle;
@@ -20,7 +21,8 @@ pub use database::Wrong;
 
 const STEPS: usize = 600;
 const KEYS: [&str; 3] = ["ada", "bob", "eve"];
-/// Daylight saving time skips or repeats midnight in Havana and Santiago, and is half an hour on Lord Howe Island.
+/// Daylight saving time skips or repeats midnight in Havana and Santiago, and is half an hour on
+/// Lord Howe Island.
 const ZONES: [&str; 5] = [
     "Europe/Berlin",
     "America/Havana",
@@ -74,7 +76,8 @@ struct Simulation {
 /// Runs a seed with the real database rules, or with wrong ones.
 ///
 /// # Errors
-/// If a key gets more than its quota or is denied what it has left, or if a receipt is wrongly accepted or refused.
+/// If a key gets more than its quota or is denied what it has left, or if a receipt is wrongly
+/// accepted or refused.
 ///
 /// # Panics
 /// If the limiter fails, which the simulated database never causes.

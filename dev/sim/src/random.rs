@@ -40,7 +40,8 @@ impl Random {
         Duration::from_millis(self.between(low, high))
     }
 
-    /// Returns the time until the next of some independent events, which are `mean` apart on average.
+    /// Returns the time until the next of some independent events, which are `mean` apart on
+    /// average.
     pub(crate) fn gap(&self, mean: Duration) -> Duration {
         let chance = self.between(1, 1_000_000) as f64 / 1e6;
         mean.mul_f64(chance.ln().abs())

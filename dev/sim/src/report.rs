@@ -25,7 +25,8 @@ pub(crate) struct Table {
     pub(crate) columns: &'static [&'static str],
     /// The name of each alternative, with a cell for each column.
     pub(crate) rows: Vec<(&'static str, Vec<Cell>)>,
-    /// The thing to notice. It explains the mechanism and quotes no figure, because the options change those.
+    /// The thing to notice. It explains the mechanism and quotes no figure, because the options
+    /// change those.
     pub(crate) lesson: &'static str,
 }
 
@@ -149,7 +150,8 @@ pub(crate) fn counted(count: u32, noun: &str) -> String {
     format!("{count} {noun}{ending}")
 }
 
-/// Returns the shortest of the times that `percent` of them do not exceed, or zero if there are none.
+/// Returns the shortest of the times that `percent` of them do not exceed, or zero if there are
+/// none.
 pub(crate) fn percentile(mut times: Vec<Duration>, percent: usize) -> Duration {
     let Some(index) = (times.len() * percent).div_ceil(100).checked_sub(1) else {
         return Duration::ZERO;

@@ -142,7 +142,8 @@ impl Time {
     }
 }
 
-/// Divides a round trip into the times of the request and the response. They are whole milliseconds, like tokio's timers.
+/// Divides a round trip into the times of the request and the response. They are whole
+/// milliseconds, like tokio's timers.
 pub(crate) fn both_ways(round_trip_ms: u64) -> (Duration, Duration) {
     let request = Duration::from_millis(round_trip_ms / 2);
     (request, Duration::from_millis(round_trip_ms) - request)

@@ -12,7 +12,8 @@ const DEADLINE: Duration = Duration::from_mins(4);
 
 /// Client for one server, with an optional API key.
 ///
-/// The `async` methods send a request with that key. The others return a request, which the test can change and then send with [`Fetch`].
+/// The `async` methods send a request with that key. The others return a request, which the test
+/// can change and then send with [`Fetch`].
 ///
 /// ```no_run
 /// use serde_json::json;
@@ -69,7 +70,8 @@ impl ApiClient {
         }
     }
 
-    /// Like [`ApiClient::request`], but changes any version of a resource. Routes that create something refuse `If-Match`.
+    /// Like [`ApiClient::request`], but changes any version of a resource. Routes that create
+    /// something refuse `If-Match`.
     pub fn overwrite(&self, method: Method, path: &str) -> RequestBuilder {
         let needs_tag = method == Method::PUT
             && (path.starts_with("/v1/products/") || path.starts_with("/v1/variants/"));
@@ -105,7 +107,8 @@ impl ApiClient {
         self.request_as(key, Method::POST, path)
     }
 
-    /// Sends a request of [`ApiClient::overwrite`] with a JSON body. A `body` of `null` is not sent.
+    /// Sends a request of [`ApiClient::overwrite`] with a JSON body. A `body` of `null` is not
+    /// sent.
     pub async fn send(&self, method: Method, path: &str, body: Value) -> Response {
         self.with_body(method, path, &body).fetch().await
     }

@@ -2,7 +2,8 @@
 
 use crate::{Database, Postgres, SqliteFile};
 
-/// Defines the tests `sqlite::CASE` and `postgres::CASE` for each case, which is an `async fn` that takes a [`Fixture`].
+/// Defines the tests `sqlite::CASE` and `postgres::CASE` for each case, which is an `async fn` that
+/// takes a [`Fixture`].
 ///
 /// ```
 /// use stanchion_testkit::{TestDatabase, on_both_databases};
@@ -54,7 +55,8 @@ pub trait Fixture {
     fn on(kind: DatabaseKind) -> impl Future<Output = Self>;
 }
 
-/// Calls [`Fixture::on`]. With this function, the compiler can infer the fixture's type from the case that takes it.
+/// Calls [`Fixture::on`]. With this function, the compiler can infer the fixture's type from the
+/// case that takes it.
 #[doc(hidden)]
 pub async fn fixture<F: Fixture>(kind: DatabaseKind) -> F {
     F::on(kind).await
@@ -66,7 +68,8 @@ impl Fixture for DatabaseKind {
     }
 }
 
-/// The database of one test, which is deleted when this value is dropped. As a [`Fixture`], it is empty.
+/// The database of one test, which is deleted when this value is dropped. As a [`Fixture`], it is
+/// empty.
 #[derive(Debug)]
 pub enum TestDatabase {
     /// A temporary file.
@@ -87,8 +90,8 @@ impl Fixture for TestDatabase {
 }
 
 impl TestDatabase {
-    /// Copies the database `template`, which is much faster than migrating a new one. The first call for a template creates it with
-    /// `migrate`, which gets the URL of an empty database.
+    /// Copies the database `template`, which is much faster than migrating a new one. The first
+    /// call for a template creates it with `migrate`, which gets the URL of an empty database.
     ///
     /// # Panics
     /// If `migrate` panics or the server is down.

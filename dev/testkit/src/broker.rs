@@ -1,4 +1,5 @@
-//! Private message brokers. The configuration templates are in `broker/`; `{name}` in them is a placeholder.
+//! Private message brokers. The configuration templates are in `broker/`; `{name}` in them is a
+//! placeholder.
 
 mod elasticmq;
 mod kafka;
@@ -35,7 +36,8 @@ pub enum BrokerKind {
 /// Options of a [`Broker`].
 #[derive(Clone, Copy, Debug, Default)]
 pub struct BrokerOptions {
-    /// Whether clients need TLS, a user and a password. Kafka accepts PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512. Not for ElasticMQ.
+    /// Whether clients need TLS, a user and a password. Kafka accepts PLAIN, SCRAM-SHA-256 and
+    /// SCRAM-SHA-512. Not for ElasticMQ.
     pub tls: bool,
     /// Whether all connections of clients pass [`Broker::proxy`].
     pub proxy: bool,
@@ -62,7 +64,8 @@ impl Broker {
     /// Starts a broker and waits until it is ready, which takes 4 to 8 s of CPU time.
     ///
     /// # Panics
-    /// If the broker is not installed (the message contains the install command) or is not ready within two minutes.
+    /// If the broker is not installed (the message contains the install command) or is not ready
+    /// within two minutes.
     pub async fn start(kind: BrokerKind, options: BrokerOptions) -> Self {
         let server_port = free_port();
         let proxy = || Proxy::start(("127.0.0.1", server_port));
@@ -91,8 +94,8 @@ impl Broker {
         broker
     }
 
-    /// Returns Stanchion's URL of a queue or topic. With TLS it has the user `stanchion`, a percent-encoded password and `ca_file`, and
-    /// for Kafka `sasl=plain`.
+    /// Returns Stanchion's URL of a queue or topic. With TLS it has the user `stanchion`, a
+    /// percent-encoded password and `ca_file`, and for Kafka `sasl=plain`.
     pub fn url(&self, name: &str) -> String {
         let host = format!("127.0.0.1:{}", self.port());
         let login = format!("{USER}:{ENCODED_PASSWORD}@{host}");
@@ -108,7 +111,8 @@ impl Broker {
         }
     }
 
-    /// Adds to a URL of this broker what a source needs to get all messages: `create=true` for RabbitMQ, and `start=earliest` for Kafka.
+    /// Adds to a URL of this broker what a source needs to get all messages: `create=true` for
+    /// RabbitMQ, and `start=earliest` for Kafka.
     pub fn for_source(&self, url: &str) -> String {
         match self.kind {
             BrokerKind::RabbitMq => format!("{url}&create=true"),
@@ -118,8 +122,9 @@ impl Broker {
         }
     }
 
-    /// Creates a topic with three partitions or a queue, and returns its URL. A name with `.fifo` gives a FIFO queue of SQS. For RabbitMQ
-    /// it creates nothing, because a receiver with the URL from [`Broker::for_source`] declares a missing queue.
+    /// Creates a topic with three partitions or a queue, and returns its URL. A name with `.fifo`
+    /// gives a FIFO queue of SQS. For RabbitMQ it creates nothing, because a receiver with the URL
+    /// from [`Broker::for_source`] declares a missing queue.
     ///
     /// # Panics
     /// If the broker refuses the name.
@@ -132,7 +137,8 @@ impl Broker {
         self.url(name)
     }
 
-    /// Returns the environment variables that a client needs: the region and the credentials for ElasticMQ.
+    /// Returns the environment variables that a client needs: the region and the credentials for
+    /// ElasticMQ.
     pub fn variables(&self) -> Vec<(String, String)> {
         let variables = elasticmq::VARIABLES.map(|(name, value)| (name.into(), value.into()));
         match self.kind {
@@ -196,7 +202,8 @@ impl Broker {
         eventually("the broker runs again", DEADLINE, is_awake).await;
     }
 
-    /// Runs `rabbitmqctl`, or `java` with the broker's jars on the class path, and returns the standard output.
+    /// Runs `rabbitmqctl`, or `java` with the broker's jars on the class path, and returns the
+    /// standard output.
     ///
     /// # Panics
     /// If the tool fails or runs for more than two minutes.
@@ -214,7 +221,8 @@ impl Broker {
         stdout
     }
 
-    /// Returns a JVM that starts quickly and leaves no files behind, with the jars of a directory of the tools.
+    /// Returns a JVM that starts quickly and leaves no files behind, with the jars of a directory
+    /// of the tools.
     fn java(&self, jars: &str) -> Process {
         let java = find("java", "apt-get install default-jdk-headless");
         let Some(jars) = tools(jars) else {

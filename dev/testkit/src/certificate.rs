@@ -1,6 +1,7 @@
 use rcgen::{CertificateParams, CertifiedIssuer, DistinguishedName, DnType, IsCa, KeyPair};
 
-/// A new certificate for `127.0.0.1` and `localhost`, with the certificate authority that signed it.
+/// A new certificate for `127.0.0.1` and `localhost`, with the certificate authority that signed
+/// it.
 #[derive(Clone, Debug)]
 pub struct Certificate {
     /// Certificate of the authority in PEM format. Clients must trust it.

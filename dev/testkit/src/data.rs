@@ -1,4 +1,5 @@
-//! Realistic product data: a real data set from the directory `STANCHION_DATA`, or generated products.
+//! Realistic product data: a real data set from the directory `STANCHION_DATA`, or generated
+//! products.
 
 use std::path::Path;
 
@@ -17,10 +18,12 @@ pub enum Source {
     Generated,
 }
 
-/// Returns 2,465 products in the format of `stanchion import` (NDJSON), with their source. They have no slugs, and some share a name.
+/// Returns 2,465 products in the format of `stanchion import` (NDJSON), with their source. They
+/// have no slugs, and some share a name.
 ///
-/// If the environment variable `STANCHION_DATA` is set, they come from `$STANCHION_DATA/products/nested/retail-demo.ndjson`.
-/// Otherwise they are generated with the same fields. The source is printed.
+/// If the environment variable `STANCHION_DATA` is set, they come from
+/// `$STANCHION_DATA/products/nested/retail-demo.ndjson`. Otherwise they are generated with the same
+/// fields. The source is printed.
 ///
 /// # Panics
 /// If `STANCHION_DATA` is set and the file cannot be read.
@@ -39,8 +42,8 @@ pub fn retail_products() -> (Source, Vec<u8>) {
     }
 }
 
-/// Returns products with slugs, options and several categories as NDJSON: `$STANCHION_DATA/products/nested/magento-variants.ndjson`, or
-/// generated ones.
+/// Returns products with slugs, options and several categories as NDJSON:
+/// `$STANCHION_DATA/products/nested/magento-variants.ndjson`, or generated ones.
 ///
 /// # Panics
 /// If `STANCHION_DATA` is set and the file cannot be read.
@@ -67,8 +70,8 @@ pub fn variant_products() -> Vec<u8> {
     (0..40).map(line).collect::<String>().into_bytes()
 }
 
-/// Reads a product file of the data set. Its US dollars become euros, because a shop has one currency, and tests add their own products in
-/// euros.
+/// Reads a product file of the data set. Its US dollars become euros, because a shop has one
+/// currency, and tests add their own products in euros.
 pub(crate) fn read_products(path: &Path) -> std::io::Result<Vec<u8>> {
     let mut lines = Vec::new();
     for line in std::fs::read_to_string(path)?.lines() {

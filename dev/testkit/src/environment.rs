@@ -8,7 +8,8 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::{Process, assert_contains};
 
-/// Variables that say where tools and data are, and how large the tests are. All others could change what a process does.
+/// Variables that say where tools and data are, and how large the tests are. All others could
+/// change what a process does.
 const INHERITED: [&str; 10] = [
     "HOME",
     "JAVA_HOME",
@@ -37,8 +38,9 @@ pub(crate) fn command(program: impl AsRef<OsStr>) -> Command {
 
 /// Runs the calling test in a process of its own that has none of the caller's variables.
 ///
-/// It is for code that reads the environment itself, as the PostgreSQL driver reads `PGSSLMODE`. A test cannot remove a variable from
-/// its own process, because other tests run in it at the same time.
+/// It is for code that reads the environment itself, as the PostgreSQL driver reads `PGSSLMODE`. A
+/// test cannot remove a variable from its own process, because other tests run in it at the same
+/// time.
 ///
 /// # Panics
 /// If the test fails there.
@@ -56,7 +58,8 @@ pub fn in_clean_environment(test: impl FnOnce()) {
     assert_contains(&running.stdout(), "test result: ok. 1 passed");
 }
 
-/// Raises the limit on open files. macOS starts a shell with 256, which a few parallel tests with a database each already exceed.
+/// Raises the limit on open files. macOS starts a shell with 256, which a few parallel tests with a
+/// database each already exceed.
 pub(crate) fn raise_open_files() {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     let wanted = maximum.map_or(OPEN_FILES, |maximum| maximum.min(OPEN_FILES));

@@ -4,10 +4,12 @@ use std::time::Duration;
 
 use reqwest::{Client, ClientBuilder};
 
-/// Longer than any request of a test on a busy machine. It only keeps a broken server from hanging the test.
+/// Longer than any request of a test on a busy machine. It only keeps a broken server from hanging
+/// the test.
 const TIMEOUT: Duration = Duration::from_secs(300);
 
-/// Prepares a client with a timeout that uses neither the proxy nor the root certificates of this machine.
+/// Prepares a client with a timeout that uses neither the proxy nor the root certificates of this
+/// machine.
 pub fn http_builder() -> ClientBuilder {
     crate::environment::raise_open_files();
     let builder = stanchion_http_client::direct();

@@ -13,7 +13,8 @@ pub fn allow_servers() {
 /// Finds a server binary in `PATH`.
 ///
 /// # Panics
-/// If the binary is missing, with the command that installs it, or if the test is not marked with `#[ignore]`.
+/// If the binary is missing, with the command that installs it, or if the test is not marked with
+/// `#[ignore]`.
 pub(crate) fn find(binary: &str, install: &str) -> PathBuf {
     find_in(&path(), binary, install)
 }
@@ -34,13 +35,15 @@ pub(crate) fn path() -> Vec<PathBuf> {
     std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()).collect()
 }
 
-/// Returns a subdirectory of `STANCHION_TOOLS`, into which `cargo xtask test` installs servers; `None` if it does not exist.
+/// Returns a subdirectory of `STANCHION_TOOLS`, into which `cargo xtask test` installs servers;
+/// `None` if it does not exist.
 pub(crate) fn tools(directory: &str) -> Option<PathBuf> {
     let tools = PathBuf::from(std::env::var_os("STANCHION_TOOLS")?);
     tools.join(directory).canonicalize().ok()
 }
 
-/// Fails a test that lacks `#[ignore]`, because it would break `cargo test` on a machine without the server.
+/// Fails a test that lacks `#[ignore]`, because it would break `cargo test` on a machine without
+/// the server.
 ///
 /// # Panics
 /// Unless the test binary was asked for its ignored tests.

@@ -22,7 +22,8 @@ impl MongoDb {
     /// Starts an empty server and waits until it is ready.
     ///
     /// # Panics
-    /// If MongoDB is not installed (the message contains the install command) or is not ready within two minutes.
+    /// If MongoDB is not installed (the message contains the install command) or is not ready
+    /// within two minutes.
     pub async fn start() -> Self {
         let directories: Vec<_> = tools("mongodb/bin").into_iter().chain(path()).collect();
         let directory = TempDir::new().expect("a temporary directory can be made");

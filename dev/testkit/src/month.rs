@@ -1,11 +1,13 @@
 //! A month of a shop, checked against its physical shelves.
 //!
-//! A ledger can be consistent and still oversell: if it forgets five paid tents that leave tomorrow, tonight's count puts them on sale
-//! again. So the month keeps its own shelves, tells the [`Shop`] what a real one would, often late, and checks two things:
+//! A ledger can be consistent and still oversell: if it forgets five paid tents that leave
+//! tomorrow, tonight's count puts them on sale again. So the month keeps its own shelves, tells the
+//! [`Shop`] what a real one would, often late, and checks two things:
 //!
-//! * No order is confirmed without a unit, an allowed backorder or a unit that the supplier still owes, unless a loss or a mistake has not
-//!   been reported yet.
-//! * Once everything is reported, all sellable units that are not paid for are offered and can be reserved.
+//! * No order is confirmed without a unit, an allowed backorder or a unit that the supplier still
+//!   owes, unless a loss or a mistake has not been reported yet.
+//! * Once everything is reported, all sellable units that are not paid for are offered and can be
+//!   reserved.
 
 mod customers;
 mod days;
@@ -24,7 +26,8 @@ pub const STORE: &str = "default";
 /// Code of the location that is not sellable.
 pub const DAMAGED: &str = "damaged";
 
-/// The operations of a shop system that has the locations [`WAREHOUSE`], [`STORE`] and [`DAMAGED`]. They panic on an unexpected result.
+/// The operations of a shop system that has the locations [`WAREHOUSE`], [`STORE`] and [`DAMAGED`].
+/// They panic on an unexpected result.
 ///
 /// Only a late report has an `occurred_at`.
 pub trait Shop {
@@ -33,7 +36,8 @@ pub trait Shop {
 
     /// Reads the clock by which counts are ordered.
     fn now(&self) -> Timestamp;
-    /// Lets simulated time pass. A shop on the real clock returns at once, so its carts do not expire.
+    /// Lets simulated time pass. A shop on the real clock returns at once, so its carts do not
+    /// expire.
     fn pass(&self, duration: Duration) -> impl Future<Output = ()>;
     /// Creates a product without units.
     fn add_product(&self, sku: &str, backorder_limit: i64) -> impl Future<Output = ()>;
@@ -65,8 +69,8 @@ pub trait Shop {
         on_hand: i64,
         counted_at: Timestamp,
     ) -> impl Future<Output = ()>;
-    /// Saves a product with a quantity that differs by `mistake` from the shop's, and returns the id of that action. A ledger without a
-    /// catalog has no saves.
+    /// Saves a product with a quantity that differs by `mistake` from the shop's, and returns the
+    /// id of that action. A ledger without a catalog has no saves.
     fn save(
         &self,
         _sku: &str,
@@ -75,7 +79,8 @@ pub trait Shop {
     ) -> impl Future<Output = Option<String>> {
         async { None }
     }
-    /// Undoes a save; `false` if the shop keeps the quantity, because more units have left the location than it had.
+    /// Undoes a save; `false` if the shop keeps the quantity, because more units have left the
+    /// location than it had.
     fn undo(&self, _action: &str) -> impl Future<Output = bool> {
         async { false }
     }
@@ -116,11 +121,13 @@ pub trait Shop {
 pub struct Summary {
     /// Number of units that customers paid for.
     pub sold: i64,
-    /// Number of sold units that did not exist, although the shop had been told enough to know that.
+    /// Number of sold units that did not exist, although the shop had been told enough to know
+    /// that.
     pub missing: i64,
     /// Number of checks that found sellable units which could not be reserved.
     pub strandings: i64,
-    /// The quantity of each SKU that can be sold at the end, according to the shelves. It is at least 1.
+    /// The quantity of each SKU that can be sold at the end, according to the shelves. It is at
+    /// least 1.
     pub for_sale: BTreeMap<&'static str, i64>,
     /// The kinds of events that happened.
     pub happened: BTreeSet<String>,

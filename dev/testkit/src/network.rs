@@ -46,7 +46,8 @@ impl Network {
         side(one) == side(other)
     }
 
-    /// Starts a relay in front of `node` and returns its address. Responses come from the same address.
+    /// Starts a relay in front of `node` and returns its address. Responses come from the same
+    /// address.
     ///
     /// # Panics
     /// If there is no free address.

@@ -10,7 +10,8 @@ use crate::{Postgres, Process, Running, eventually, free_port};
 const INSTALL: &str = "apt-get install -y --no-install-recommends pgbouncer";
 const START: Duration = Duration::from_secs(10);
 
-/// A private `PgBouncer` in transaction mode on a free loopback port. It ends when this value is dropped or when the test process ends.
+/// A private `PgBouncer` in transaction mode on a free loopback port. It ends when this value is
+/// dropped or when the test process ends.
 #[derive(Debug)]
 pub struct PgBouncer {
     running: Running,
@@ -33,7 +34,8 @@ impl PgBouncer {
     /// Starts a pooler with at most `connections` connections to each database of `server`.
     ///
     /// # Panics
-    /// If `PgBouncer` is not installed (the message contains the install command) or does not start.
+    /// If `PgBouncer` is not installed (the message contains the install command) or does not
+    /// start.
     pub async fn start(server: &Postgres, connections: u32) -> Self {
         Self::in_front_of(server.port(), connections).await
     }

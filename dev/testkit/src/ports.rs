@@ -4,14 +4,14 @@ use std::sync::{Mutex, PoisonError};
 
 use stanchion_kernel::Entropy;
 
-// These ports are below the range for outgoing connections. No such connection can take the port of a server that
-// restarts.
+// These ports are below the range for outgoing connections. No such connection can take the port of
+// a server that restarts.
 const FIRST: u16 = 20_000;
 const BLOCKS: u16 = 300;
 const BLOCK: u16 = 40;
 
-/// Returns a free TCP port of the loopback interface. No other test gets it while this process runs, so it is also free
-/// while its server restarts. Other processes can take it at any time.
+/// Returns a free TCP port of the loopback interface. No other test gets it while this process
+/// runs, so it is also free while its server restarts. Other processes can take it at any time.
 ///
 /// # Panics
 /// If all 12,000 ports are reserved.
@@ -26,7 +26,8 @@ pub fn free_port() -> u16 {
     }
 }
 
-/// Reserves a block of ports among all test processes, by listening on its first port until this process ends.
+/// Reserves a block of ports among all test processes, by listening on its first port until this
+/// process ends.
 fn reserve_block() -> Range<u16> {
     let start = u16::try_from(Entropy::system().below(BLOCKS.into())).unwrap_or_default();
     let firsts = (start..start + BLOCKS).map(|block| FIRST + block % BLOCKS * BLOCK);

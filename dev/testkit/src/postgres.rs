@@ -18,7 +18,8 @@ pub use self::pair::PostgresPair;
 pub use self::plan::{Plan, full_scan};
 pub use self::proxy::{Exchange, Paused, PostgresProxy};
 
-/// SQL that gives later sessions of the current database unusual defaults, such as a stricter isolation level.
+/// SQL that gives later sessions of the current database unusual defaults, such as a stricter
+/// isolation level.
 pub const UNUSUAL_DEFAULTS: &str = include_str!("postgres/unusual_defaults.sql");
 
 const PAGE_BYTES: u64 = 8192;
@@ -26,7 +27,8 @@ const PAGE_BYTES: u64 = 8192;
 /// Options of a private PostgreSQL server.
 #[derive(Clone, Debug)]
 pub struct PostgresOptions {
-    /// Whether commits are flushed to disk. Without it tests are faster, and a killed process still loses nothing.
+    /// Whether commits are flushed to disk. Without it tests are faster, and a killed process still
+    /// loses nothing.
     pub fsync: bool,
     /// Largest number of connections.
     pub max_connections: u32,
@@ -34,7 +36,8 @@ pub struct PostgresOptions {
     pub tls: bool,
     /// Segment size of the write-ahead log in MB, a power of 2 from 1 to 1024.
     pub wal_segment_mb: u32,
-    /// Further settings for `postgresql.conf`, as names and values. The last value of a name applies.
+    /// Further settings for `postgresql.conf`, as names and values. The last value of a name
+    /// applies.
     pub settings: Vec<(String, String)>,
 }
 
@@ -75,17 +78,20 @@ fn shared_directory() -> Option<PathBuf> {
 
 /// A private PostgreSQL server on a free loopback port, with its own directory.
 ///
-/// It ends when this value is dropped. If the test process is killed, a supervisor stops this server and deletes its directory.
+/// It ends when this value is dropped. If the test process is killed, a supervisor stops this
+/// server and deletes its directory.
 #[derive(Debug)]
 pub struct Postgres {
     server: Arc<Server>,
 }
 
 impl Postgres {
-    /// Returns the server that all tests share. A test that stops, kills or pauses a server must start its own.
+    /// Returns the server that all tests share. A test that stops, kills or pauses a server must
+    /// start its own.
     ///
-    /// `cargo xtask test` runs each test in a process of its own, so it starts the server and names its directory in
-    /// `STANCHION_TEST_POSTGRES`. Without this variable, the first call in a process starts a server.
+    /// `cargo xtask test` runs each test in a process of its own, so it starts the server and names
+    /// its directory in `STANCHION_TEST_POSTGRES`. Without this variable, the first call in a
+    /// process starts a server.
     ///
     /// # Panics
     /// Like [`Postgres::start`].
@@ -103,8 +109,8 @@ impl Postgres {
     /// Starts a new server.
     ///
     /// # Panics
-    /// If PostgreSQL is not installed (the message contains the install command) or does not start (the message contains its
-    /// log).
+    /// If PostgreSQL is not installed (the message contains the install command) or does not start
+    /// (the message contains its log).
     pub async fn start(options: PostgresOptions) -> Self {
         Self::launch(move || Server::start(&options)).await
     }
@@ -131,8 +137,8 @@ impl Postgres {
 
     /// Creates a database as a copy of `template`.
     ///
-    /// The first call for a template creates it: `migrate` gets the URL of an empty database and creates the tables. The name
-    /// of a template has lower-case letters, digits and `_`.
+    /// The first call for a template creates it: `migrate` gets the URL of an empty database and
+    /// creates the tables. The name of a template has lower-case letters, digits and `_`.
     ///
     /// # Panics
     /// If `migrate` panics or the server is down.
@@ -172,12 +178,14 @@ impl Postgres {
         self.server.directory()
     }
 
-    /// File with the certificate of the authority, with [`PostgresOptions::tls`]. URLs contain its path.
+    /// File with the certificate of the authority, with [`PostgresOptions::tls`]. URLs contain its
+    /// path.
     pub fn authority(&self) -> PathBuf {
         self.server.authority()
     }
 
-    /// Runs SQL in the database `postgres` as the administrator. Returns one line for each row, with `|` between the columns.
+    /// Runs SQL in the database `postgres` as the administrator. Returns one line for each row,
+    /// with `|` between the columns.
     ///
     /// # Panics
     /// If the SQL fails.
@@ -225,16 +233,17 @@ impl Postgres {
         self.command("resume").await;
     }
 
-    /// Limits the size of the server's files, which simulates a full disk. Statements that need more space fail.
+    /// Limits the size of the server's files, which simulates a full disk. Statements that need
+    /// more space fail.
     ///
-    /// The server keeps running if the limit is at least the size of a segment of the write-ahead log. A restart ends the
-    /// limit.
+    /// The server keeps running if the limit is at least the size of a segment of the write-ahead
+    /// log. A restart ends the limit.
     ///
     /// # Panics
     /// If the server is not running.
     pub async fn bound_files(&self, bytes: u64) {
-        // The limit is within a page, so that a write is incomplete, like on a full disk. Otherwise it would fail with
-        // another error.
+        // The limit is within a page, so that a write is incomplete, like on a full disk. Otherwise
+        // it would fail with another error.
         let bytes = bytes.next_multiple_of(PAGE_BYTES) + PAGE_BYTES / 2;
         self.command(&format!("bound {bytes}")).await;
     }

@@ -13,8 +13,9 @@ use tempfile::TempDir;
 
 use crate::{environment, eventually};
 
-// Kills the child if the test process was killed. The start time (field 22) distinguishes the child from a later
-// process with the same id. The name in field 2 can contain spaces, so that fields are counted after its parenthesis.
+// Kills the child if the test process was killed. The start time (field 22) distinguishes the child
+// from a later process with the same id. The name in field 2 can contain spaces, so that fields are
+// counted after its parenthesis.
 const WATCHDOG: &str = r#"
 trap '' HUP INT TERM PIPE
 started() { sed 's/.*) //' "/proc/$1/stat" | cut -d ' ' -f 20; }
@@ -31,10 +32,11 @@ pub struct Process {
 }
 
 impl Process {
-    /// Prepares a process for the binary at `path`, for example `env!("CARGO_BIN_EXE_…")`. Its input is empty.
+    /// Prepares a process for the binary at `path`, for example `env!("CARGO_BIN_EXE_…")`. Its
+    /// input is empty.
     ///
-    /// It inherits only the variables that locate tools and test data, so that a developer's `RUST_LOG`, `PGHOST` or `STANCHION_CONFIG`
-    /// cannot change the result of a test.
+    /// It inherits only the variables that locate tools and test data, so that a developer's
+    /// `RUST_LOG`, `PGHOST` or `STANCHION_CONFIG` cannot change the result of a test.
     ///
     /// # Panics
     /// If the temporary directory cannot be created.
@@ -45,7 +47,8 @@ impl Process {
         Self { command, directory }
     }
 
-    /// Prepares a process with the same binary, environment and working directory, but without arguments.
+    /// Prepares a process with the same binary, environment and working directory, but without
+    /// arguments.
     pub fn without_args(&self) -> Self {
         let variables = self.command.get_envs();
         let variables = variables.filter_map(|(name, value)| Some((name, value?)));
@@ -177,12 +180,14 @@ impl Running {
     /// Waits for a complete line of output or errors that contains `pattern`, and returns it.
     ///
     /// # Panics
-    /// If the process ends without such a line, or after the deadline. The message contains all output.
+    /// If the process ends without such a line, or after the deadline. The message contains all
+    /// output.
     pub async fn wait_for_line(&self, pattern: &str, deadline: Duration) -> String {
         let clock = Clock::system();
         let start = clock.monotonic();
         loop {
-            // The status is read before the output, so that the last line of an ended process is not missed.
+            // The status is read before the output, so that the last line of an ended process is
+            // not missed.
             let ended = self.status();
             let output = [self.stdout(), self.stderr()];
             let mut lines = output.iter().flat_map(|text| whole_lines(text));
@@ -296,7 +301,8 @@ impl Running {
     }
 
     fn signal(&self, signal: Signal) {
-        // The lock prevents a concurrent wait, after which the system could give the process id to another process.
+        // The lock prevents a concurrent wait, after which the system could give the process id to
+        // another process.
         let mut child = self.child();
         if matches!(child.try_wait(), Ok(None)) {
             let _ended = kill_process(Pid::from_child(&child), signal);

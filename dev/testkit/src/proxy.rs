@@ -17,8 +17,8 @@ pub use self::faults::Direction;
 
 /// A TCP proxy on the loopback interface that injects faults.
 ///
-/// It has its own thread and clock, so that neither a blocked test nor tokio's paused time delays it. Each method returns
-/// when the fault is active.
+/// It has its own thread and clock, so that neither a blocked test nor tokio's paused time delays
+/// it. Each method returns when the fault is active.
 #[derive(Debug)]
 pub struct Proxy {
     address: SocketAddr,
@@ -28,7 +28,8 @@ pub struct Proxy {
 }
 
 impl Proxy {
-    /// Starts a proxy in front of `target`. If the target refuses a connection, the proxy closes the client's connection.
+    /// Starts a proxy in front of `target`. If the target refuses a connection, the proxy closes
+    /// the client's connection.
     ///
     /// # Panics
     /// If `target` cannot be resolved.
@@ -60,7 +61,8 @@ impl Proxy {
         self.address
     }
 
-    /// Sends new connections to another loopback port, like a changed DNS name. Open connections stay.
+    /// Sends new connections to another loopback port, like a changed DNS name. Open connections
+    /// stay.
     pub fn redirect(&self, port: u16) {
         self.command(|done| Command::Redirect(([127, 0, 0, 1], port).into(), done));
     }
@@ -76,7 +78,8 @@ impl Proxy {
     /// If the proxy's thread has panicked, or the port stays open.
     pub fn cut(&self) {
         self.command(Command::Cut);
-        // A process that another thread is starting has a copy of the listening socket until it calls `exec`.
+        // A process that another thread is starting has a copy of the listening socket until it
+        // calls `exec`.
         let is_refused = |_| {
             let result = TcpStream::connect_timeout(&self.address, Duration::from_millis(10));
             result.is_err_and(|error| error.kind() == ErrorKind::ConnectionRefused)
@@ -84,19 +87,21 @@ impl Proxy {
         assert!((0..5_000).any(is_refused), "the port is still open");
     }
 
-    /// Drops all bytes in this direction until [`Proxy::heal`]. Connections stay open, because the end of a stream is
-    /// dropped, too. One direction gives half-open connections, both directions a black hole.
+    /// Drops all bytes in this direction until [`Proxy::heal`]. Connections stay open, because the
+    /// end of a stream is dropped, too. One direction gives half-open connections, both directions
+    /// a black hole.
     pub fn drop_bytes(&self, direction: Direction) {
         self.shared.change(|faults| faults.lose(direction));
     }
 
-    /// Drops all bytes of the open connections for ever, without closing them. New connections reach the target. This
-    /// simulates a server whose address moved to another machine.
+    /// Drops all bytes of the open connections for ever, without closing them. New connections
+    /// reach the target. This simulates a server whose address moved to another machine.
     pub fn blackhole(&self) {
         self.shared.change(faults::Faults::blackhole);
     }
 
-    /// Ends all faults except [`Proxy::blackhole`]. Connections that lost bytes are closed, because their streams are incomplete.
+    /// Ends all faults except [`Proxy::blackhole`]. Connections that lost bytes are closed, because
+    /// their streams are incomplete.
     ///
     /// # Panics
     /// If another process took the port after [`Proxy::cut`].
@@ -134,7 +139,8 @@ impl Drop for Proxy {
     fn drop(&mut self) {
         drop(self.commands.take());
         if let Some(thread) = self.thread.take() {
-            // A panic of the thread has been printed. A second panic here would hide the failure of the test.
+            // A panic of the thread has been printed. A second panic here would hide the failure of
+            // the test.
             let _panicked = thread.join();
         }
     }

@@ -57,17 +57,20 @@ impl RedisOptions {
 
 /// A private Redis server on a loopback port, without persistence.
 ///
-/// It ends when this value is dropped or when the test process ends, also if that process is killed.
+/// It ends when this value is dropped or when the test process ends, also if that process is
+/// killed.
 #[derive(Debug)]
 pub struct Redis {
     server: Server,
 }
 
 impl Redis {
-    /// Starts a server and waits until it responds, which takes about 50 ms. A replica may not have the primary's data yet.
+    /// Starts a server and waits until it responds, which takes about 50 ms. A replica may not have
+    /// the primary's data yet.
     ///
     /// # Panics
-    /// If Redis is not installed (the message contains the install command) or does not start (the message contains its log).
+    /// If Redis is not installed (the message contains the install command) or does not start (the
+    /// message contains its log).
     pub async fn start(options: RedisOptions) -> Self {
         let password = options.password.clone();
         let is_plain = |word: &String| word.bytes().all(|byte| byte.is_ascii_alphanumeric());
@@ -95,7 +98,8 @@ impl Redis {
         self.server.pid()
     }
 
-    /// Runs one command on a new connection. Returns one line for each element of a list, and an empty text for nil.
+    /// Runs one command on a new connection. Returns one line for each element of a list, and an
+    /// empty text for nil.
     ///
     /// # Panics
     /// If the command fails or has no response within 5 s.
@@ -142,7 +146,8 @@ impl Redis {
         self.server.stop().await;
     }
 
-    /// Starts the server again on the same port, without data. It keeps the role that it got from a Sentinel or the cluster.
+    /// Starts the server again on the same port, without data. It keeps the role that it got from a
+    /// Sentinel or the cluster.
     ///
     /// # Panics
     /// If the server is still running or does not start.

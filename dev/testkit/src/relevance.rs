@@ -1,6 +1,7 @@
 //! Products and queries that measure the relevance of a search.
 //!
-//! The file of a shop has lines `name | category | description`, an empty line, and lines `query | expected name | …`.
+//! The file of a shop has lines `name | category | description`, an empty line, and lines
+//! `query | expected name | …`.
 
 use std::path::Path;
 
@@ -100,9 +101,11 @@ fn parse(name: &str, language: &'static str, file: &str) -> Shop {
     }
 }
 
-/// Returns a shop for each NDJSON file in `$STANCHION_DATA/products/nested`, if this directory exists.
+/// Returns a shop for each NDJSON file in `$STANCHION_DATA/products/nested`, if this directory
+/// exists.
 ///
-/// A sample of the products has two queries each: its name, and its name with a final `s` added or removed.
+/// A sample of the products has two queries each: its name, and its name with a final `s` added or
+/// removed.
 ///
 /// # Errors
 /// If a file cannot be read or parsed.

@@ -4,8 +4,9 @@ use std::path::{Path, PathBuf};
 
 /// Returns the absolute path of a file in the repository, such as `docs/openapi.json`.
 ///
-/// The repository is found from the working directory, which Cargo sets to the package under test. A path that is compiled into the test
-/// would be wrong after the checkout has moved, because Cargo does not compile the test again for that.
+/// The repository is found from the working directory, which Cargo sets to the package under test.
+/// A path that is compiled into the test would be wrong after the checkout has moved, because Cargo
+/// does not compile the test again for that.
 ///
 /// # Panics
 /// If the working directory is outside of the repository.

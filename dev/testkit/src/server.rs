@@ -6,10 +6,12 @@ use serde_json::Value;
 
 use crate::{ApiClient, Process, Running};
 
-/// Timeout for each step. It only ends a test that hangs, so it is long enough for 16 tests at once on two busy cores.
+/// Timeout for each step. It only ends a test that hangs, so it is long enough for 16 tests at once
+/// on two busy cores.
 const DEADLINE: Duration = Duration::from_mins(4);
 
-/// Returns the path of the `stanchion` binary to test: the one in `STANCHION_TEST_BINARY`, or else `built`, which Cargo has built.
+/// Returns the path of the `stanchion` binary to test: the one in `STANCHION_TEST_BINARY`, or else
+/// `built`, which Cargo has built.
 ///
 /// `cargo xtask test --binary` sets the variable, to test the file of a release.
 pub fn server_binary(built: &'static str) -> &'static str {
@@ -20,7 +22,8 @@ pub fn server_binary(built: &'static str) -> &'static str {
 
 /// A running `stanchion serve`. It is killed when this value is dropped.
 ///
-/// The methods panic with the process's output if it ends unexpectedly, or if a step takes more than four minutes.
+/// The methods panic with the process's output if it ends unexpectedly, or if a step takes more
+/// than four minutes.
 #[derive(Debug)]
 pub struct Server {
     /// The process, for its output and for signals.
@@ -56,8 +59,8 @@ impl Server {
         Self { running, client }
     }
 
-    /// Creates an API key with comma-separated `scopes`, and returns its secret. `process` is the binary with its database settings and
-    /// no arguments.
+    /// Creates an API key with comma-separated `scopes`, and returns its secret. `process` is the
+    /// binary with its database settings and no arguments.
     ///
     /// # Panics
     /// If the command fails.

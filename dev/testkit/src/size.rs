@@ -2,8 +2,9 @@
 
 /// Returns `small`, or `large` if `STANCHION_LARGE_TESTS` is set, as it is in `.ci/release`.
 ///
-/// Use it for the number of seeds, rows or rounds of a test that would otherwise need more than two CPU-seconds. The small form must still
-/// cross the boundary that the test is about, such as the end of a batch.
+/// Use it for the number of seeds, rows or rounds of a test that would otherwise need more than two
+/// CPU-seconds. The small form must still cross the boundary that the test is about, such as the
+/// end of a batch.
 ///
 /// ```
 /// let seeds = stanchion_testkit::small_or_large(0..3, 0..200);

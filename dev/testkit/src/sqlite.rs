@@ -10,7 +10,8 @@ use tokio::sync::OnceCell;
 /// Contents of the templates that this process has created, by name.
 static TEMPLATES: Mutex<BTreeMap<String, Arc<OnceCell<Vec<u8>>>>> = Mutex::new(BTreeMap::new());
 
-/// The SQLite database of one test. Its first connection creates the file, and dropping this value deletes it.
+/// The SQLite database of one test. Its first connection creates the file, and dropping this value
+/// deletes it.
 #[derive(Debug)]
 pub struct SqliteFile(TempDir);
 
@@ -24,8 +25,8 @@ impl SqliteFile {
         Self(TempDir::new().expect("a temporary directory"))
     }
 
-    /// Creates a file as a copy of `template`. The first call for a template in a process creates it: `migrate` gets the URL of an empty
-    /// database and creates the tables.
+    /// Creates a file as a copy of `template`. The first call for a template in a process creates
+    /// it: `migrate` gets the URL of an empty database and creates the tables.
     ///
     /// # Panics
     /// If `migrate` panics or the file cannot be written.
@@ -40,7 +41,8 @@ impl SqliteFile {
         let create = async || {
             let source = Self::temporary();
             migrate(source.url()).await;
-            // The store closes its connections in the background, so the tables can still be in the write-ahead log.
+            // The store closes its connections in the background, so the tables can still be in the
+            // write-ahead log.
             let is_busy =
                 source
                     .connect()

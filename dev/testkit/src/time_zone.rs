@@ -1,6 +1,7 @@
 use stanchion_kernel::Clock;
 
-/// Returns a time zone in which it is between noon and 1 p.m., so that a test of a daily quota does not run into midnight.
+/// Returns a time zone in which it is between noon and 1 p.m., so that a test of a daily quota does
+/// not run into midnight.
 #[must_use]
 pub fn time_zone_at_noon() -> String {
     time_zone_at(12)

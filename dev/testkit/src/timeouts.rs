@@ -2,8 +2,9 @@
 
 /// Environment variables that give `stanchion` enough time on a busy machine.
 ///
-/// With its default timeouts, a server that is stalled for two seconds rightly responds to a reservation with 503, and a test that is
-/// about something else fails. A test whose subject is a timeout sets that timeout itself, or removes these variables.
+/// With its default timeouts, a server that is stalled for two seconds rightly responds to a
+/// reservation with 503, and a test that is about something else fails. A test whose subject is a
+/// timeout sets that timeout itself, or removes these variables.
 pub const GENEROUS_TIMEOUTS: [(&str, &str); 14] = [
     ("STANCHION_CACHE__REDIS_TIMEOUT_MS", "1000"),
     ("STANCHION_DATABASE__ACQUIRE_TIMEOUT_MS", "60000"),

@@ -7,9 +7,11 @@ use tokio::sync::oneshot;
 /// Time that the last check of [`eventually`] may take beyond the deadline.
 const LAST_CHECK: Duration = Duration::from_secs(60);
 
-/// Waits for a future that would never end if the code under test were wrong, such as the next connection of a listener.
+/// Waits for a future that would never end if the code under test were wrong, such as the next
+/// connection of a listener.
 ///
-/// The deadline is real time, also with tokio's paused clock, where `tokio::time::timeout` would expire as soon as the test waits for I/O.
+/// The deadline is real time, also with tokio's paused clock, where `tokio::time::timeout` would
+/// expire as soon as the test waits for I/O.
 ///
 /// # Panics
 /// If the deadline has passed. The message contains the name.
@@ -63,7 +65,8 @@ where
 
 /// Like [`eventually`], for a check that costs a lot of CPU time, such as a request to a server.
 ///
-/// The pauses grow with the time waited, up to a quarter of a second. So the condition must stay true once it is.
+/// The pauses grow with the time waited, up to a quarter of a second. So the condition must stay
+/// true once it is.
 ///
 /// # Panics
 /// Like [`eventually`].

@@ -1,12 +1,14 @@
--- A script for wrk with the requests of a shop: mostly browsing, some checkouts and a few edits. KEY is the demo's admin key.
--- It shares nothing with the scripts of the lab, so that the benchmarks do not measure the training itself.
+-- A script for wrk with the requests of a shop: mostly browsing, some checkouts and a few edits.
+-- KEY is the demo's admin key. It shares nothing with the scripts of the lab, so that the
+-- benchmarks do not measure the training itself.
 local key = os.getenv("KEY")
 local products, categories, words, held, confirmed = {}, {}, {}, {}, {}
 local sent = 0
 -- Global, because `done` runs in another interpreter and reads them from there.
 failures, first_failure, orders = 0, "none", 0
 
--- Sends one request before the load starts. It retries, because a new server responds to searches with 503 until it has its index.
+-- Sends one request before the load starts. It retries, because a new server responds to searches
+-- with 503 until it has its index.
 local function curl(path, options)
    local url = string.format("http://%s:%s%s", wrk.host, wrk.port, path)
    local pipe = io.popen(string.format("curl -fs --retry 300 --retry-max-time 300 %s '%s'", options or "", url))

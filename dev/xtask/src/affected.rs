@@ -1,7 +1,9 @@
-//! `cargo xtask affected`: finds the packages whose tests a change can break, for `.ci/run --since`.
+//! `cargo xtask affected`: finds the packages whose tests a change can break, for
+//! `.ci/run --since`.
 //!
-//! A change of `stanchion-stock` affects that package and all that depend on it. Cargo knows nothing about files outside of the packages,
-//! which any test may read, so a change of `docs/jobs.md` affects everything.
+//! A change of `stanchion-stock` affects that package and all that depend on it. Cargo knows
+//! nothing about files outside of the packages, which any test may read, so a change of
+//! `docs/jobs.md` affects everything.
 
 use std::collections::BTreeSet;
 use std::io::Write as _;
@@ -63,7 +65,8 @@ fn read_at(commit: &str, path: &str) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// Lists the files in which the working tree differs from a commit. A renamed file is listed with both paths.
+/// Lists the files in which the working tree differs from a commit. A renamed file is listed with
+/// both paths.
 fn changed_files(since: &str) -> anyhow::Result<BTreeSet<String>> {
     let commit = format!("{since}^{{commit}}");
     let commit = shell::git(&["rev-parse", "--verify", "--quiet", &commit])
@@ -74,7 +77,8 @@ fn changed_files(since: &str) -> anyhow::Result<BTreeSet<String>> {
     Ok(paths.split_terminator('\0').map(str::to_owned).collect())
 }
 
-/// Adds the sources that name a changed test file. The server's tests include the sample images of `stanchion-media`, for example.
+/// Adds the sources that name a changed test file. The server's tests include the sample images of
+/// `stanchion-media`, for example.
 fn with_includers(
     mut files: BTreeSet<String>,
     sources: &[&str],
@@ -110,7 +114,8 @@ fn affected<'a>(
         let owner = members
             .iter()
             .find(|package| path.starts_with(package.directory()))?;
-        // A manifest can change the features of any other package, and this program runs the checks.
+        // A manifest can change the features of any other package, and this program runs the
+        // checks.
         if path == owner.manifest_path || owner.name == env!("CARGO_PKG_NAME") {
             return None;
         }
@@ -139,8 +144,9 @@ fn affected<'a>(
     Some(&rebuilt | &retested)
 }
 
-/// Returns whether a crate's source or test has a `cfg` for an optional feature, or belongs to a module that is compiled only with
-/// one. The lock file and the manifests count too, because they have the versions and the features of the optional libraries.
+/// Returns whether a crate's source or test has a `cfg` for an optional feature, or belongs to a
+/// module that is compiled only with one. The lock file and the manifests count too, because they
+/// have the versions and the features of the optional libraries.
 fn has_optional_code(file: &str, read: &impl Fn(&str) -> String) -> bool {
     let names_a_feature = |code: &str| {
         let is_named = |feature| code.contains(&format!("feature = \"{feature}\""));

@@ -1,4 +1,5 @@
-//! `cargo xtask book`: builds the handbook with mdBook, adds `llms.txt`, and checks the links and anchors of its HTML.
+//! `cargo xtask book`: builds the handbook with mdBook, adds `llms.txt`, and checks the links and
+//! anchors of its HTML.
 
 use std::fs;
 use std::path::Path;
@@ -11,7 +12,8 @@ use crate::test::conda_tool;
 
 /// Version in conda-forge. Building mdBook takes minutes.
 const MDBOOK: &str = "0.5.*";
-/// Pages that mdBook adds. The first has links to the root of a site, and the second repeats all chapters.
+/// Pages that mdBook adds. The first has links to the root of a site, and the second repeats all
+/// chapters.
 const SKIPPED: [&str; 2] = ["404.html", "print.html"];
 /// Start of `llms.txt`, up to the first page.
 const LLMS_HEADER: &str = "\
@@ -35,7 +37,8 @@ pub(crate) fn run() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Converts the table of contents to an index for language models, in the format of <https://llmstxt.org>.
+/// Converts the table of contents to an index for language models, in the format of
+/// <https://llmstxt.org>.
 fn llms_txt(summary: &str) -> String {
     let mut text = LLMS_HEADER.to_owned();
     for line in summary.lines().skip(1) {
@@ -52,7 +55,8 @@ fn llms_txt(summary: &str) -> String {
     text
 }
 
-/// Returns the links of all pages below `directory` that lead to no file or anchor of the `book`. External links are not checked.
+/// Returns the links of all pages below `directory` that lead to no file or anchor of the `book`.
+/// External links are not checked.
 fn broken_links(book: &Path, directory: &Path) -> anyhow::Result<Vec<String>> {
     let mut broken = Vec::new();
     for entry in fs::read_dir(directory)? {

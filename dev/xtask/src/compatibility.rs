@@ -1,4 +1,5 @@
-//! `cargo xtask freeze` records a release in `compatibility/releases`, and `cargo xtask breaking` compares the API with those releases.
+//! `cargo xtask freeze` records a release in `compatibility/releases`, and `cargo xtask breaking`
+//! compares the API with those releases.
 
 use anyhow::ensure;
 

@@ -1,4 +1,5 @@
-//! Checks of the dependencies with the rules of `deny.toml`: `cargo xtask deny` and `cargo xtask advisories`.
+//! Checks of the dependencies with the rules of `deny.toml`: `cargo xtask deny` and
+//! `cargo xtask advisories`.
 
 use std::path::Path;
 use std::process::Command;

@@ -1,4 +1,5 @@
-//! `cargo xtask dist`: builds the release archive for this machine and its bill of materials, in `target/artifacts`.
+//! `cargo xtask dist`: builds the release archive for this machine and its bill of materials, in
+//! `target/artifacts`.
 
 mod archive;
 mod bolt;
@@ -41,7 +42,8 @@ pub(crate) struct Options {
 
 /// Location of the release archive for this version and this machine.
 pub(crate) struct Release {
-    /// `stanchion-VERSION-TARGET`: name of the archive without its extension, and of its top-level directory.
+    /// `stanchion-VERSION-TARGET`: name of the archive without its extension, and of its top-level
+    /// directory.
     pub(crate) name: String,
     directory: PathBuf,
     host: String,
@@ -119,11 +121,13 @@ fn build_with_bolt(target: &Path, options: &Options) -> anyhow::Result<PathBuf> 
         need.provide(&target.join("tools"))?;
     }
     let built = target.join("release").join(PACKAGE);
-    // A copy, because the next `cargo run --release` replaces the binary with one that has no relocations.
+    // A copy, because the next `cargo run --release` replaces the binary with one that has no
+    // relocations.
     let linked = built.with_extension("linked");
     if !options.no_build {
         install_build_tools()?;
-        // Unlike `RUSTFLAGS`, this affects only the last crate, so the others are shared with `cargo build --release`.
+        // Unlike `RUSTFLAGS`, this affects only the last crate, so the others are shared with
+        // `cargo build --release`.
         shell::run(cargo("rustc")?.args(["--bin", PACKAGE, "--", bolt::KEEP_RELOCATIONS]))?;
         fs::copy(&built, &linked)?;
     }
@@ -137,9 +141,11 @@ fn build_with_bolt(target: &Path, options: &Options) -> anyhow::Result<PathBuf> 
     )
 }
 
-/// Copies a binary without the labels that the compiler gave to exception tables and constants, which are 8 % of its size on Linux.
+/// Copies a binary without the labels that the compiler gave to exception tables and constants,
+/// which are 8 % of its size on Linux.
 ///
-/// The names of functions stay, because profiles and backtraces need them. Cargo has already removed the debug information.
+/// The names of functions stay, because profiles and backtraces need them. Cargo has already
+/// removed the debug information.
 fn strip(binary: &Path, copy: &Path) -> anyhow::Result<()> {
     fs::copy(binary, copy)?;
     // Only the `strip` of GNU selects symbols by a pattern.

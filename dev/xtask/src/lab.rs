@@ -1,4 +1,5 @@
-//! `cargo xtask lab`: runs cargo in the workspace of the benchmarks, with the dependency versions of the product.
+//! `cargo xtask lab`: runs cargo in the workspace of the benchmarks, with the dependency versions
+//! of the product.
 
 use std::fs;
 use std::path::Path;

@@ -1,4 +1,5 @@
-//! `cargo xtask openapi`: updates docs/openapi.json by running its snapshot test in write mode, and then the generated files of the clients.
+//! `cargo xtask openapi`: updates docs/openapi.json by running its snapshot test in write mode, and
+//! then the generated files of the clients.
 
 use std::process::Command;
 

@@ -10,7 +10,8 @@ use crate::shell;
 const PLUGIN: &str = "protoc-gen-prost";
 const PLUGIN_VERSION: &str = "0.5.0";
 
-/// Requires `protoc` with the standard types of Google: the Debian packages `protobuf-compiler` and `libprotobuf-dev`.
+/// Requires `protoc` with the standard types of Google: the Debian packages `protobuf-compiler` and
+/// `libprotobuf-dev`.
 pub(crate) fn run() -> anyhow::Result<()> {
     let tools = shell::root().join("target/tools");
     let mut install = shell::cargo(&format!(

@@ -8,7 +8,8 @@ use anyhow::{Context as _, bail};
 
 /// Root directory of the workspace.
 ///
-/// It is read at run time, because Cargo does not compile this binary again when the checkout has moved.
+/// It is read at run time, because Cargo does not compile this binary again when the checkout has
+/// moved.
 pub(crate) fn root() -> &'static Path {
     static PACKAGE: LazyLock<PathBuf> = LazyLock::new(|| {
         let directory = std::env::var_os("CARGO_MANIFEST_DIR");
@@ -17,9 +18,11 @@ pub(crate) fn root() -> &'static Path {
     PACKAGE.ancestors().nth(2).unwrap_or(&PACKAGE)
 }
 
-/// A `cargo` command in the root directory, with the environment of a user's shell. Spaces separate the `arguments`.
+/// A `cargo` command in the root directory, with the environment of a user's shell. Spaces separate
+/// the `arguments`.
 ///
-/// The variables that cargo sets for this binary are removed, because build scripts would run again for each change of them.
+/// The variables that cargo sets for this binary are removed, because build scripts would run again
+/// for each change of them.
 pub(crate) fn cargo(arguments: &str) -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.current_dir(root()).args(arguments.split(' '));
@@ -32,9 +35,11 @@ pub(crate) fn cargo(arguments: &str) -> Command {
     command
 }
 
-/// Builds a binary of testkit in the build directory `target`, and returns its command with piped input and output.
+/// Builds a binary of testkit in the build directory `target`, and returns its command with piped
+/// input and output.
 ///
-/// We run testkit instead of importing it, so that `cargo xtask` does not have to compile its SQLite, TLS and HTTP dependencies.
+/// We run testkit instead of importing it, so that `cargo xtask` does not have to compile its
+/// SQLite, TLS and HTTP dependencies.
 pub(crate) fn testkit(target: &Path, name: &str) -> anyhow::Result<Command> {
     let mut build = cargo("test --locked --quiet --no-run --package stanchion-testkit");
     run(&mut build)?;
@@ -43,9 +48,11 @@ pub(crate) fn testkit(target: &Path, name: &str) -> anyhow::Result<Command> {
     Ok(command)
 }
 
-/// Keeps a developer's own settings for Stanchion, databases and clouds away from a command that runs tests or examples.
+/// Keeps a developer's own settings for Stanchion, databases and clouds away from a command that
+/// runs tests or examples.
 ///
-/// The proxy stays for downloads, but tools such as curl and Python must not send their requests for our private servers there.
+/// The proxy stays for downloads, but tools such as curl and Python must not send their requests
+/// for our private servers there.
 pub(crate) fn isolate(command: &mut Command) -> &mut Command {
     for (name, _) in std::env::vars_os() {
         if is_setting(&name.to_string_lossy()) {

@@ -45,7 +45,8 @@ const RUNS: &[Run] = &[
     },
     Run {
         name: "brokers",
-        // `xtask test` installs the brokers. Its build is fast enough, because most of the time passes in faults.
+        // `xtask test` installs the brokers. Its build is fast enough, because most of the time
+        // passes in faults.
         arguments: "xtask test --all --package stanchion -- events::brokers::kafka events::brokers::rabbitmq events::brokers::sqs",
         environment: &[
             ("STANCHION_BROKER_MESSAGES", "20000"),

@@ -1,4 +1,5 @@
-//! `cargo xtask test`: runs the tests that `cargo test --workspace` cannot run, because they need a server or an optional feature.
+//! `cargo xtask test`: runs the tests that `cargo test --workspace` cannot run, because they need a
+//! server or an optional feature.
 
 mod needs;
 
@@ -60,7 +61,8 @@ struct Suite {
     /// Run all tests: `cargo test`, and those of `--servers`, `--features` and `--slow`
     #[arg(long)]
     all: bool,
-    /// Run the tests of the default build that need a server or another tool, except for the slow ones
+    /// Run the tests of the default build that need a server or another tool, except for the slow
+    /// ones
     #[arg(long)]
     servers: bool,
     /// Build all features, and run the tests of the optional ones
@@ -75,7 +77,8 @@ struct Suite {
 }
 
 impl Options {
-    /// Selects packages as a user of `cargo test` does, because another selection would build our crates with other features.
+    /// Selects packages as a user of `cargo test` does, because another selection would build our
+    /// crates with other features.
     fn selection(&self) -> Vec<String> {
         if self.package.is_empty() {
             return vec!["--workspace".to_owned()];
@@ -92,7 +95,8 @@ impl Options {
         self.package.iter().map(find).collect()
     }
 
-    /// Keeps a misspelled name from passing. With `--all`, the names may have selected only tests of `cargo test`.
+    /// Keeps a misspelled name from passing. With `--all`, the names may have selected only tests
+    /// of `cargo test`.
     fn check_names(&self, tests_run: usize) -> anyhow::Result<()> {
         let is_fine = tests_run > 0 || self.names.is_empty() || self.suite.all;
         anyhow::ensure!(is_fine, "no test of this suite matches {:?}", self.names);
@@ -223,7 +227,8 @@ impl Nextest<'_> {
         command
     }
 
-    /// Builds the tests, and returns a line such as `stanchion::it tls::a_test` for each selected one.
+    /// Builds the tests, and returns a line such as `stanchion::it tls::a_test` for each selected
+    /// one.
     fn list(&self, build: &[String], selection: &[&str]) -> anyhow::Result<BTreeSet<String>> {
         let mut command = self.command("list --message-format=oneline --color=never", build);
         let lines = shell::output(command.args(selection).args(self.names))?;
@@ -247,7 +252,8 @@ fn package_of(test: &str) -> &str {
     test.split([':', ' ']).next().unwrap_or(test)
 }
 
-/// The server of `testkit::Postgres::shared`. It stops when its input is closed, so also if this process is killed.
+/// The server of `testkit::Postgres::shared`. It stops when its input is closed, so also if this
+/// process is killed.
 pub(crate) struct SharedPostgres {
     process: Child,
     /// URL of its empty default database.

@@ -74,7 +74,8 @@ fn files() -> anyhow::Result<Vec<File>> {
     let mut files = Vec::new();
     for path in list.split_terminator('\0') {
         let full = shell::root().join(path);
-        // The file was deleted and the deletion is not committed yet, or it is a link to a directory.
+        // The file was deleted and the deletion is not committed yet, or it is a link to a
+        // directory.
         if !full.is_file() {
             continue;
         }

@@ -1,6 +1,8 @@
-//! `cargo xtask walk`: starts the binary as a new user does, and runs the examples of the README, those of the handbook, and two scripts.
+//! `cargo xtask walk`: starts the binary as a new user does, and runs the examples of the README,
+//! those of the handbook, and two scripts.
 //!
-//! The marked blocks of a page share one shell, as they do for a reader. All pages except the tutorial share one demo server.
+//! The marked blocks of a page share one shell, as they do for a reader. All pages except the
+//! tutorial share one demo server.
 
 mod blocks;
 mod server;
@@ -18,7 +20,8 @@ use crate::dist::{self, Release};
 use crate::metadata::Metadata;
 use crate::shell;
 
-/// Address in the examples. The walk uses a free one instead, because another server may run on this machine.
+/// Address in the examples. The walk uses a free one instead, because another server may run on
+/// this machine.
 const ADDRESS: &str = "127.0.0.1:8080";
 /// Port of a second server in the examples, such as a webhook receiver. The walk replaces it too.
 const SECOND_PORT: &str = "8099";
@@ -30,9 +33,11 @@ const LINKED: [&str; 2] = ["docs", "examples"];
 const CLEANUP: &str = "trap 'kill $(jobs -p) 2> /dev/null || true' EXIT\n";
 /// Line between the outputs of two blocks.
 const SEPARATOR: &str = "-- end of the block --";
-/// Waits up to two minutes for the search index. A new server takes requests before it has one, and responds to searches with 503.
+/// Waits up to two minutes for the search index. A new server takes requests before it has one, and
+/// responds to searches with 503.
 const AWAIT_INDEX: &str = "curl -fsS --retry 120 --retry-max-time 120 \"$BASE/v1/search\"\n";
-/// Waits until the server takes requests of the lowest class. It rejects them for a second after a page has overloaded it on purpose.
+/// Waits until the server takes requests of the lowest class. It rejects them for a second after a
+/// page has overloaded it on purpose.
 const AWAIT_RECOVERY: &str = "curl -fsS --retry 30 --retry-max-time 120 -o /dev/null \
     -H \"Authorization: Bearer $KEY\" \"$BASE/v1/schedules\"\n";
 /// Commands against the demo server.
@@ -175,7 +180,8 @@ fn unpack(release: &Release, directory: &Path) -> anyhow::Result<PathBuf> {
     Ok(unpacked)
 }
 
-/// Copies the binary that `cargo test --workspace` builds into `directory`. It is the one that `cargo demo` starts.
+/// Copies the binary that `cargo test --workspace` builds into `directory`. It is the one that
+/// `cargo demo` starts.
 fn copy_debug_binary(metadata: &Metadata, directory: &Path) -> anyhow::Result<PathBuf> {
     let mut build = shell::cargo("test --workspace --locked --quiet --no-run");
     shell::run(&mut build)?;
@@ -199,7 +205,8 @@ fn check_cargo_run(binary: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Adds the directory of the binary to `PATH`, because the example commands call `stanchion` by its name.
+/// Adds the directory of the binary to `PATH`, because the example commands call `stanchion` by its
+/// name.
 fn path_with(directory: PathBuf) -> anyhow::Result<OsString> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let directories = iter::once(directory).chain(std::env::split_paths(&path));

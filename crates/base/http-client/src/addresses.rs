@@ -1,8 +1,9 @@
 //! Protection against server-side request forgery (SSRF).
 //!
-//! An API caller who can name a URL could otherwise make the server call `http://169.254.169.254/` or a database beside it. Checking the
-//! name once is not enough, because its owner can point it elsewhere a moment later. So the check is the resolver of the client, and sees
-//! exactly the addresses that the client connects to.
+//! An API caller who can name a URL could otherwise make the server call `http://169.254.169.254/`
+//! or a database beside it. Checking the name once is not enough, because its owner can point it
+//! elsewhere a moment later. So the check is the resolver of the client, and sees exactly the
+//! addresses that the client connects to.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::{Arc, LazyLock};
@@ -11,7 +12,8 @@ use ipnet::IpNet;
 use reqwest::dns::{Name, Resolve, Resolving};
 use reqwest::{ClientBuilder, Url, redirect};
 
-/// The special-purpose ranges of IANA, multicast, the host agent of Azure, and IPv6 outside `2000::/3`.
+/// The special-purpose ranges of IANA, multicast, the host agent of Azure, and IPv6 outside
+/// `2000::/3`.
 const NOT_PUBLIC: &str = "0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 168.63.129.16/32 169.254.0.0/16 172.16.0.0/12 192.0.0.0/24 \
     192.0.2.0/24 192.88.99.0/24 192.168.0.0/16 198.18.0.0/15 198.51.100.0/24 203.0.113.0/24 224.0.0.0/3 \
     ::/3 2001::/23 2001:db8::/32 2002::/16 3fff::/20 4000::/2 8000::/1";
@@ -21,7 +23,8 @@ const NOT_PUBLIC: &str = "0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 168.63.
 #[error("the address is not public; an operator can allow it in `{0}`")]
 pub struct Refused(&'static str);
 
-/// The addresses that a URL from an API caller may reach: the public ones, and the networks that an operator has allowed.
+/// The addresses that a URL from an API caller may reach: the public ones, and the networks that an
+/// operator has allowed.
 #[derive(Clone, Debug)]
 pub struct AddressPolicy {
     allowed: Arc<[IpNet]>,
@@ -35,8 +38,8 @@ impl AddressPolicy {
         Self { allowed, setting }
     }
 
-    /// Prepares a client that checks the addresses of every name. It follows no redirects, and uses no proxy, which would resolve names
-    /// itself. Also call [`AddressPolicy::check`] for each URL.
+    /// Prepares a client that checks the addresses of every name. It follows no redirects, and uses
+    /// no proxy, which would resolve names itself. Also call [`AddressPolicy::check`] for each URL.
     pub fn client(&self) -> ClientBuilder {
         crate::direct()
             .dns_resolver(Arc::new(self.clone()))
@@ -53,8 +56,9 @@ impl AddressPolicy {
         }
     }
 
-    /// Checks a URL that is stored for later requests. Besides an address, it refuses `localhost` if loopback is not allowed, so that the
-    /// caller need not wait for the first request to find out.
+    /// Checks a URL that is stored for later requests. Besides an address, it refuses `localhost`
+    /// if loopback is not allowed, so that the caller need not wait for the first request to find
+    /// out.
     pub fn check_in_advance(&self, url: &Url) -> Result<(), Refused> {
         let allows_loopback =
             self.allows(Ipv4Addr::LOCALHOST.into()) || self.allows(Ipv6Addr::LOCALHOST.into());

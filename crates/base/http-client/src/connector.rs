@@ -7,15 +7,16 @@ use object_store::client::{
 
 /// A connector for `with_http_connector` of the S3 and Azure builders.
 ///
-/// It decides for each request, because one store talks to several hosts: the bucket may be behind the proxy, while the credentials
-/// come from a link-local address.
+/// It decides for each request, because one store talks to several hosts: the bucket may be behind
+/// the proxy, while the credentials come from a link-local address.
 #[derive(Debug)]
 pub struct Connector;
 
 impl HttpConnector for Connector {
     fn connect(&self, options: &ClientOptions) -> object_store::Result<HttpClient> {
         crate::install_cryptography();
-        // The options cannot turn the proxy variables off, but a proxy of their own replaces them. This one applies to no host.
+        // The options cannot turn the proxy variables off, but a proxy of their own replaces them.
+        // This one applies to no host.
         let without_proxy = options
             .clone()
             .with_proxy_url("http://unused.invalid")

@@ -1,8 +1,10 @@
-//! Creates every HTTP client of Stanchion, so that one place decides which requests go through a proxy.
+//! Creates every HTTP client of Stanchion, so that one place decides which requests go through a
+//! proxy.
 //!
-//! Many companies set `HTTP_PROXY` and `HTTPS_PROXY` on all their machines, and HTTP libraries then send everything there. That is
-//! right for a webhook on the internet. It is wrong for a token issuer on `localhost` or for the credentials of a cloud instance at
-//! `169.254.169.254`, because the proxy would look for those addresses on its own machine.
+//! Many companies set `HTTP_PROXY` and `HTTPS_PROXY` on all their machines, and HTTP libraries then
+//! send everything there. That is right for a webhook on the internet. It is wrong for a token
+//! issuer on `localhost` or for the credentials of a cloud instance at `169.254.169.254`, because
+//! the proxy would look for those addresses on its own machine.
 //!
 //! | destination | proxy | client |
 //! |---|---|---|
@@ -24,7 +26,8 @@ pub use self::addresses::{AddressPolicy, Refused};
 pub use self::connector::Connector;
 pub use self::retry_after::retry_after;
 
-/// Prepares a client for the host of a URL that an operator has chosen. It follows the proxy variables unless the host is local.
+/// Prepares a client for the host of a URL that an operator has chosen. It follows the proxy
+/// variables unless the host is local.
 ///
 /// An invalid URL is reported by the first request.
 pub fn for_url(url: &str) -> ClientBuilder {
@@ -48,18 +51,21 @@ fn builder() -> ClientBuilder {
     reqwest::Client::builder()
 }
 
-/// Selects the cryptography for TLS, without which `reqwest` panics. A provider that the application has installed stays.
+/// Selects the cryptography for TLS, without which `reqwest` panics. A provider that the
+/// application has installed stays.
 fn install_cryptography() {
     let _already_installed = rustls::crypto::ring::default_provider().install_default();
 }
 
-/// Returns whether a host, written as in a URL, means this machine or its link. Names other than `localhost` are not resolved.
+/// Returns whether a host, written as in a URL, means this machine or its link. Names other than
+/// `localhost` are not resolved.
 fn is_local(host: &str) -> bool {
     let address = host.trim_matches(['[', ']']).parse::<IpAddr>();
     match address.map(|address| address.to_canonical()) {
         Ok(address) if address.is_loopback() || address.is_unspecified() => true,
         Ok(IpAddr::V4(address)) => address.is_link_local(),
-        // On IPv6, AWS serves the credentials of an instance or a pod from `fd00:ec2::/32` instead of a link-local address.
+        // On IPv6, AWS serves the credentials of an instance or a pod from `fd00:ec2::/32` instead
+        // of a link-local address.
         Ok(IpAddr::V6(address)) => {
             address.is_unicast_link_local() || address.segments().starts_with(&[0xfd00, 0xec2])
         }

@@ -6,11 +6,13 @@ use tempfile::NamedTempFile;
 
 use crate::temporary;
 
-/// A file that appears at its path when it is complete. An interrupted write keeps the previous file.
+/// A file that appears at its path when it is complete. An interrupted write keeps the previous
+/// file.
 ///
-/// Until [`AtomicFile::commit`], the content is in a temporary file in the same directory. It is deleted if this value is dropped.
-/// A new file is readable by its owner only; a replaced file keeps its permissions. Devices, pipes and `/dev/stdout` cannot be
-/// replaced, so they are written directly.
+/// Until [`AtomicFile::commit`], the content is in a temporary file in the same directory. It is
+/// deleted if this value is dropped. A new file is readable by its owner only; a replaced file
+/// keeps its permissions. Devices, pipes and `/dev/stdout` cannot be replaced, so they are written
+/// directly.
 #[derive(Debug)]
 pub struct AtomicFile(Output);
 
@@ -25,7 +27,8 @@ enum Output {
 }
 
 impl AtomicFile {
-    /// Creates the temporary file, and deletes those of killed processes. If `path` is a symbolic link, its target is replaced.
+    /// Creates the temporary file, and deletes those of killed processes. If `path` is a symbolic
+    /// link, its target is replaced.
     ///
     /// # Errors
     /// The directory is missing or read-only, or `path` is a directory.
@@ -48,7 +51,8 @@ impl AtomicFile {
     /// Writes all bytes to disk and replaces the file at the path.
     ///
     /// # Errors
-    /// Errors of the disk. The previous file is unchanged, unless only the directory cannot be written to disk.
+    /// Errors of the disk. The previous file is unchanged, unless only the directory cannot be
+    /// written to disk.
     pub fn commit(self) -> io::Result<()> {
         let Output::Replaced { content, path, .. } = self.0 else {
             return Ok(());

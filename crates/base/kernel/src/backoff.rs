@@ -11,7 +11,8 @@ pub struct Backoff {
     pub jitter: Jitter,
 }
 
-/// Random part of delays. Without it, clients that failed at the same time also retry at the same time.
+/// Random part of delays. Without it, clients that failed at the same time also retry at the same
+/// time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Jitter {
     /// From zero to the limit of the attempt. It distributes the retries best.
@@ -37,8 +38,8 @@ impl Default for Backoff {
 impl Backoff {
     /// Calculates the delay after an attempt; the first attempt has the number 0.
     ///
-    /// The delay is at most `base * 2^attempt` and at most `cap`. `random` is a uniformly distributed number for the jitter. The
-    /// longest possible delay is 584 years.
+    /// The delay is at most `base * 2^attempt` and at most `cap`. `random` is a uniformly
+    /// distributed number for the jitter. The longest possible delay is 584 years.
     pub fn pause(&self, attempt: u32, random: u64) -> Duration {
         let doubled = 2_u128.saturating_pow(attempt);
         let max_nanos = self.base.as_nanos().saturating_mul(doubled);

@@ -1,4 +1,5 @@
-//! Circuit breaker: calls of a failing or slow dependency are rejected immediately, except for a few trials.
+//! Circuit breaker: calls of a failing or slow dependency are rejected immediately, except for a
+//! few trials.
 //!
 //! ```
 //! use std::time::Duration;
@@ -99,7 +100,8 @@ impl Breaker {
         }
     }
 
-    /// Returns the state. An open breaker becomes half-open with the first call after its open time.
+    /// Returns the state. An open breaker becomes half-open with the first call after its open
+    /// time.
     pub fn state(&self) -> State {
         self.lock().state
     }

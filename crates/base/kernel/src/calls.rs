@@ -1,7 +1,7 @@
 //! Statements and waits of the current request.
 //!
-//! A server records them for every request, and converts only sampled requests to traces. Outside of [`Calls::scope`] the functions
-//! do nothing.
+//! A server records them for every request, and converts only sampled requests to traces. Outside
+//! of [`Calls::scope`] the functions do nothing.
 
 use std::fmt::Display;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -78,7 +78,8 @@ impl Calls {
         std::mem::take(&mut self.record())
     }
 
-    /// Adds the calls of a batch, which several requests share, to the current request. This must not be that request's own recorder.
+    /// Adds the calls of a batch, which several requests share, to the current request. This must
+    /// not be that request's own recorder.
     pub fn copy_to_current(&self) {
         let Some(current) = Self::current() else {
             return;

@@ -74,7 +74,8 @@ impl Clock {
         }
     }
 
-    /// Returns [`Clock::monotonic`] in microseconds, with an error of one timer interrupt: 10 ms at most. It is several times faster.
+    /// Returns [`Clock::monotonic`] in microseconds, with an error of one timer interrupt: 10 ms at
+    /// most. It is several times faster.
     #[inline]
     pub fn coarse_us(&self) -> u64 {
         match &self.0 {
@@ -83,8 +84,8 @@ impl Clock {
         }
     }
 
-    /// Like [`Clock::monotonic`], but includes the time during which the machine is suspended. On systems without such a clock,
-    /// this is the monotonic time.
+    /// Like [`Clock::monotonic`], but includes the time during which the machine is suspended. On
+    /// systems without such a clock, this is the monotonic time.
     pub fn boot(&self) -> Duration {
         match &self.0 {
             Source::System { origin, .. } => since_boot(*origin),

@@ -1,10 +1,12 @@
 /// Largest number of turns of the runtime that [`gather`] waits.
 const MAX_TURNS: usize = 16;
 
-/// Lets the tasks that are ready run for as long as they increase `count`, and returns its last value.
+/// Lets the tasks that are ready run for as long as they increase `count`, and returns its last
+/// value.
 ///
-/// Call it before you take a batch. A hundred tasks that end together then share one statement, instead of the first of them getting
-/// its own. There is no timer, so a single item waits only for one turn of the runtime.
+/// Call it before you take a batch. A hundred tasks that end together then share one statement,
+/// instead of the first of them getting its own. There is no timer, so a single item waits only for
+/// one turn of the runtime.
 pub async fn gather(count: impl Fn() -> usize) -> usize {
     let mut last = count();
     for _ in 0..MAX_TURNS {

@@ -6,8 +6,9 @@ use crate::{Clock, Entropy};
 
 /// Generator of UUIDv7 ids (RFC 9562 §5.7): 48 bits of milliseconds and 74 random bits.
 ///
-/// Each id is greater than the one before, also within a millisecond or after the clock went back. In these cases the random
-/// bits are those of the last id plus a random number (RFC 9562 §6.2, method 2).
+/// Each id is greater than the one before, also within a millisecond or after the clock went back.
+/// In these cases the random bits are those of the last id plus a random number (RFC 9562 §6.2,
+/// method 2).
 #[derive(Clone, Debug)]
 pub struct Ids {
     clock: Clock,

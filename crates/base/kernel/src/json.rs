@@ -36,8 +36,8 @@ pub enum JsonError {
     },
 }
 
-/// Parses a document. A struct must be an object, and an enum without a tag attribute must be a string. An integer can
-/// be written as `4900.0`.
+/// Parses a document. A struct must be an object, and an enum without a tag attribute must be a
+/// string. An integer can be written as `4900.0`.
 ///
 /// # Errors
 /// [`JsonError`] if the text is not a JSON document, or does not match `T`.

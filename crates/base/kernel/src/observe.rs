@@ -11,7 +11,8 @@ use crate::{Clock, Entropy};
 
 static ERRORS: Mutex<BTreeMap<&str, Option<String>>> = Mutex::new(BTreeMap::new());
 
-/// State of a service that this process depends on, as `stanchion_dependency_up`. Each change is logged once.
+/// State of a service that this process depends on, as `stanchion_dependency_up`. Each change is
+/// logged once.
 #[derive(Debug)]
 pub struct Dependency {
     name: &'static str,
@@ -27,7 +28,8 @@ impl Dependency {
         }
     }
 
-    /// Returns all dependencies that this process has checked, each with the error that made it unreachable.
+    /// Returns all dependencies that this process has checked, each with the error that made it
+    /// unreachable.
     pub fn errors() -> BTreeMap<&'static str, Option<String>> {
         ERRORS
             .lock()
@@ -60,7 +62,8 @@ impl Dependency {
     }
 }
 
-/// Creates a circuit breaker with metrics. Several breakers can have the same `dependency`, for example in a Redis Cluster.
+/// Creates a circuit breaker with metrics. Several breakers can have the same `dependency`, for
+/// example in a Redis Cluster.
 ///
 /// * `stanchion_breakers`: number of breakers by state.
 /// * `stanchion_breaker_opened_total`: transitions to the open state by reason.

@@ -1,7 +1,8 @@
-//! A sample of the requests of this process. The middleware fills it, and the incident investigator drains it.
+//! A sample of the requests of this process. The middleware fills it, and the incident investigator
+//! drains it.
 //!
-//! Each request is counted in its latency bucket, and a few of each bucket are kept. One slow request among thousands is thus never
-//! missed, while most requests cost one atomic addition.
+//! Each request is counted in its latency bucket, and a few of each bucket are kept. One slow
+//! request among thousands is thus never missed, while most requests cost one atomic addition.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -117,7 +118,8 @@ impl Sampler {
 }
 
 impl RouteSampler {
-    /// Counts a request. `details` is called only if the request enters the sample (reservoir sampling with the number `random`).
+    /// Counts a request. `details` is called only if the request enters the sample (reservoir
+    /// sampling with the number `random`).
     pub fn record(
         &self,
         took: Duration,

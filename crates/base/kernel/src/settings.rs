@@ -14,7 +14,8 @@ pub use url::{ServerUrl, check_password, redact};
 /// A key of the configuration.
 #[derive(Debug)]
 pub struct Key {
-    /// Section and key, as in `server.listen`. A section that exists once for each name has `NAME` in between.
+    /// Section and key, as in `server.listen`. A section that exists once for each name has `NAME`
+    /// in between.
     pub name: &'static str,
     /// Valid values.
     pub kind: Kind,
@@ -152,10 +153,12 @@ pub fn millis(duration: std::time::Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// Defines a section of the configuration: a struct, its defaults and its table of [`Key`](crate::settings::Key)s.
+/// Defines a section of the configuration: a struct, its defaults and its table of
+/// [`Key`](crate::settings::Key)s.
 ///
-/// Each key has a documentation comment, a name, a type, a default and a [`Kind`](crate::settings::Kind).
-/// The comment is the documentation of the field and of the key. The calling crate needs `serde`.
+/// Each key has a documentation comment, a name, a type, a default and a
+/// [`Kind`](crate::settings::Kind). The comment is the documentation of the field and of the key.
+/// The calling crate needs `serde`.
 ///
 /// ```
 /// stanchion_kernel::section! {

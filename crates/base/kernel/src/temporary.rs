@@ -7,9 +7,11 @@ use std::path::Path;
 /// Prefix of their names.
 pub const PREFIX: &str = ".stanchion-";
 
-/// Checks that this process may create files in `directory`, or create the directory if it is missing. Leaves nothing behind.
+/// Checks that this process may create files in `directory`, or create the directory if it is
+/// missing. Leaves nothing behind.
 ///
-/// A full disk passes, because it is no mistake in the configuration, and a server can still serve reads.
+/// A full disk passes, because it is no mistake in the configuration, and a server can still serve
+/// reads.
 pub fn check_writable(directory: &Path) -> io::Result<()> {
     let existing = directory.ancestors().find(|path| path.exists());
     let created = tempfile::tempfile_in(existing.unwrap_or(Path::new(".")));
@@ -26,17 +28,20 @@ pub fn check_writable(directory: &Path) -> io::Result<()> {
     }
 }
 
-/// Locks a temporary file or directory, so that other processes do not delete it. The lock ends with the returned file.
+/// Locks a temporary file or directory, so that other processes do not delete it. The lock ends
+/// with the returned file.
 ///
 /// # Errors
-/// Another process has locked it, or the file system has no locks. The latter is safe, because nothing is deleted then.
+/// Another process has locked it, or the file system has no locks. The latter is safe, because
+/// nothing is deleted then.
 pub fn lock(path: &Path) -> Result<File, TryLockError> {
     let file = File::open(path).map_err(TryLockError::Error)?;
     file.try_lock()?;
     Ok(file)
 }
 
-/// Deletes the temporary files and directories of killed processes from `directory`. Entries that cannot be deleted are skipped.
+/// Deletes the temporary files and directories of killed processes from `directory`. Entries that
+/// cannot be deleted are skipped.
 pub fn remove_unused(directory: &Path) {
     for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
         let path = entry.path();

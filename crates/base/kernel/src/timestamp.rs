@@ -7,8 +7,8 @@ use time::format_description::well_known::Rfc3339;
 
 /// A time in UTC with a precision of microseconds.
 ///
-/// The string has the format of RFC 3339 with six fractional digits and `Z`, so that strings sort like times. Times outside of the
-/// years 0000 to 9999 are written as the nearest valid time.
+/// The string has the format of RFC 3339 with six fractional digits and `Z`, so that strings sort
+/// like times. Times outside of the years 0000 to 9999 are written as the nearest valid time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Timestamp(i64);
 
@@ -76,8 +76,8 @@ impl Timestamp {
 const LAST: OffsetDateTime = time::Date::MAX.midnight().assume_utc();
 
 impl Timestamp {
-    /// Writes the text without the formatting of numbers. Each product has two times, and the standard formatting would take
-    /// longer than the rest of the product.
+    /// Writes the text without the formatting of numbers. Each product has two times, and the
+    /// standard formatting would take longer than the rest of the product.
     fn text(self) -> [u8; 27] {
         let at = self.to_datetime();
         let mut text = *b"0000-00-00T00:00:00.000000Z";

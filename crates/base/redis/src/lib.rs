@@ -39,7 +39,8 @@ pub enum RedisAddress {
 }
 
 impl RedisAddress {
-    /// Returns the address for the keys of a configuration: the nodes of a cluster, the Sentinels of a named primary, or one server.
+    /// Returns the address for the keys of a configuration: the nodes of a cluster, the Sentinels
+    /// of a named primary, or one server.
     pub fn new(urls: &[ServerUrl], sentinel: Option<&str>, is_cluster: bool) -> Self {
         let mut urls: Vec<String> = urls.iter().map(|url| url.reveal().to_owned()).collect();
         match sentinel {
@@ -126,7 +127,8 @@ impl Connector {
     }
 }
 
-/// Creates a client of a cluster. It repeats a command up to `retries` times while slots move to another node.
+/// Creates a client of a cluster. It repeats a command up to `retries` times while slots move to
+/// another node.
 ///
 /// # Errors
 /// If an address is invalid.

@@ -16,15 +16,19 @@ const MAX_CALLERS: usize = 1_000;
 /// Waits until data that the caller has read is also on the synchronous standby. Use it before
 /// reporting success for a retried request whose write turns out to be done already.
 ///
-/// PostgreSQL commits locally, and then waits for its synchronous standby. If the session or the server ends during that wait, the
-/// transaction becomes visible although the standby may not have it. A retry would find it and report success, and a failover would then
-/// lose it. So the retry commits an empty write. The log is replicated in order, so when that commit returns, the standby has both.
+/// PostgreSQL commits locally, and then waits for its synchronous standby. If the session or the
+/// server ends during that wait, the transaction becomes visible although the standby may not have
+/// it. A retry would find it and report success, and a failover would then lose it. So the retry
+/// commits an empty write. The log is replicated in order, so when that commit returns, the standby
+/// has both.
 ///
-/// A barrier also confirms the caller's own commit. If someone cancels the wait with `pg_cancel_backend`, PostgreSQL reports success and
-/// only adds a warning. Ordinary commits miss that warning, but a barrier fails.
+/// A barrier also confirms the caller's own commit. If someone cancels the wait with
+/// `pg_cancel_backend`, PostgreSQL reports success and only adds a warning. Ordinary commits miss
+/// that warning, but a barrier fails.
 ///
-/// Take a barrier from [`Store::barrier`](crate::Store::barrier) before the read, and [wait](Barrier::wait) for it afterward. Without
-/// `synchronous_standby_names`, and on SQLite, it costs nothing. A change of that setting takes about a second to be noticed.
+/// Take a barrier from [`Store::barrier`](crate::Store::barrier) before the read, and
+/// [wait](Barrier::wait) for it afterward. Without `synchronous_standby_names`, and on SQLite, it
+/// costs nothing. A change of that setting takes about a second to be noticed.
 #[derive(Debug, Default)]
 #[must_use = "a barrier does nothing unless it is waited for"]
 pub struct Barrier(Option<Start>);
@@ -40,10 +44,12 @@ struct Start {
 type Commits = Batcher<(), Result<ServerState, StoreError>>;
 
 impl Barrier {
-    /// Waits until the standby has everything that was read since the barrier was taken. Concurrent callers share a commit.
+    /// Waits until the standby has everything that was read since the barrier was taken. Concurrent
+    /// callers share a commit.
     ///
     /// # Errors
-    /// [`StoreError::CommitUnknown`] if the standby does not confirm in time, the wait is canceled, or the primary has changed.
+    /// [`StoreError::CommitUnknown`] if the standby does not confirm in time, the wait is canceled,
+    /// or the primary has changed.
     pub async fn wait(self) -> Result<(), StoreError> {
         let Some(start) = self.0.filter(|start| start.server.has_synchronous_standby) else {
             return Ok(());
@@ -67,7 +73,8 @@ impl Barrier {
     /// be wrong. This needs no round trip.
     ///
     /// # Errors
-    /// [`StoreError::ReadOnly`] if the server was read-only, or this process has used a read-only one in the meantime.
+    /// [`StoreError::ReadOnly`] if the server was read-only, or this process has used a read-only
+    /// one in the meantime.
     pub fn check_refusal(&self) -> Result<(), StoreError> {
         let Some(start) = &self.0 else {
             return Ok(());
@@ -97,8 +104,9 @@ pub(crate) struct Barriers {
 
 impl Barriers {
     pub(crate) fn new(postgres: &Postgres) -> Self {
-        // Sales wait for barriers, so other work must not be able to keep them from the database. A barrier holds their
-        // connection for long only while the standby is away, when no sale can commit either.
+        // Sales wait for barriers, so other work must not be able to keep them from the database. A
+        // barrier holds their connection for long only while the standby is away, when no sale can
+        // commit either.
         let reserved = postgres.reserved(Reserved::Sales);
         let commits = Batcher::new(MAX_CALLERS, move |callers: Vec<()>| {
             let postgres = reserved.clone();

@@ -7,7 +7,8 @@ use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
-/// Time after which the next batch starts although one is running, for example because it waits for the lock of another client.
+/// Time after which the next batch starts although one is running, for example because it waits for
+/// the lock of another client.
 const SLOW_BATCH_TIMEOUT: Duration = Duration::from_millis(100);
 /// Maximum number of running batches.
 const MAX_RUNNING: usize = 8;
@@ -44,7 +45,8 @@ impl<I: Send + 'static, O: Send + 'static> Batcher<I, O> {
         }
     }
 
-    /// Runs items in one batch, with those of other callers. Returns `None` if the batch did not return a result for each item.
+    /// Runs items in one batch, with those of other callers. Returns `None` if the batch did not
+    /// return a result for each item.
     ///
     /// If the future is dropped, the items may run nevertheless.
     pub async fn call(&self, items: Vec<I>) -> Option<Vec<O>> {

@@ -3,22 +3,26 @@ use std::time::Duration;
 /// URL and limits of a database.
 #[derive(Clone, Debug)]
 pub struct StoreConfig {
-    /// `sqlite:PATH` or `postgres://user:password@host:port/database?sslmode=verify-full&sslrootcert=FILE`. PostgreSQL can
-    /// have several hosts, separated by commas. An unsupported parameter is an error.
+    /// `sqlite:PATH` or
+    /// `postgres://user:password@host:port/database?sslmode=verify-full&sslrootcert=FILE`.
+    /// PostgreSQL can have several hosts, separated by commas. An unsupported parameter is an
+    /// error.
     pub url: String,
     /// SQLite: whether a missing database is created. Otherwise it is an error.
     pub create: bool,
     /// PostgreSQL: whether `url` is a pooler in transaction mode, such as PgBouncer.
     pub pooler: bool,
-    /// PostgreSQL: URL of the server behind the pooler, for migrations and notifications. Without it, consumers of the feed poll.
+    /// PostgreSQL: URL of the server behind the pooler, for migrations and notifications. Without
+    /// it, consumers of the feed poll.
     pub direct_url: Option<String>,
-    /// Largest number of connections of this process (PostgreSQL, at least 2) or of reader threads (SQLite, at least 1).
-    /// The three [`Reserved`](crate::Reserved) ones are additional.
+    /// Largest number of connections of this process (PostgreSQL, at least 2) or of reader threads
+    /// (SQLite, at least 1). The three [`Reserved`](crate::Reserved) ones are additional.
     pub max_connections: u32,
     /// Longest wait for a connection, for a write lock, or for room in an internal queue. The error
     /// is [`StoreError::Busy`](crate::StoreError::Busy).
     pub acquire_timeout: Duration,
-    /// PostgreSQL: timeout for a lock, also of a whole table. It should not exceed the deadlines of callers.
+    /// PostgreSQL: timeout for a lock, also of a whole table. It should not exceed the deadlines of
+    /// callers.
     pub lock_timeout: Duration,
     /// Timeout for one statement.
     pub statement_timeout: Duration,
@@ -31,7 +35,8 @@ pub struct StoreConfig {
     /// Interval for polling the change feed. Consumers are normally notified of a commit at once.
     /// If that notification is lost, they see the change after at most this time.
     pub feed_poll: Duration,
-    /// Time for which the feed keeps its entries. A consumer that is offline for longer gets a notice that it missed some.
+    /// Time for which the feed keeps its entries. A consumer that is offline for longer gets a
+    /// notice that it missed some.
     pub feed_retention: Duration,
     /// Secret for keyed hashes and cursors; `None` for the secret in the database.
     pub secret: Option<Vec<u8>>,

@@ -1,13 +1,13 @@
-//! Cursors for lists. A cursor contains the position where a page ended and a keyed hash, so that the server accepts only its own
-//! cursors, and only for the query that they were created for.
+//! Cursors for lists. A cursor contains the position where a page ended and a keyed hash, so that
+//! the server accepts only its own cursors, and only for the query that they were created for.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// Largest length of a cursor, in bytes. Only a position in the change feed with several hundred running transactions is longer than
-/// 1 KiB.
+/// Largest length of a cursor, in bytes. Only a position in the change feed with several hundred
+/// running transactions is longer than 1 KiB.
 const MAX_TEXT: usize = 8_192;
 const CHECK: usize = 16;
 
@@ -29,7 +29,8 @@ impl Cursors {
         Self { key }
     }
 
-    /// Writes a cursor: 128 bits of a keyed hash of query and position, then the position, in Base64.
+    /// Writes a cursor: 128 bits of a keyed hash of query and position, then the position, in
+    /// Base64.
     pub fn write(&self, fingerprint: &[u8; 16], position: &impl Serialize) -> String {
         let position = serde_json::to_vec(position).unwrap_or_default();
         let mut bytes = self.check(fingerprint, &position).to_vec();

@@ -16,7 +16,8 @@ pub enum StoreError {
     /// The database URL or a setting is invalid.
     #[error("database configuration: {0}")]
     Config(String),
-    /// There is no SQLite database at this absolute path, and [`StoreConfig::create`](crate::StoreConfig::create) is not set.
+    /// There is no SQLite database at this absolute path, and
+    /// [`StoreConfig::create`](crate::StoreConfig::create) is not set.
     #[error(
         "there is no Stanchion database at {}: correct `database.url`, or create a database with `stanchion migrate`",
         .0.display()
@@ -33,10 +34,12 @@ pub enum StoreError {
     /// retry can succeed.
     #[error("the database is busy: {0}")]
     Busy(&'static str),
-    /// The database cannot be reached, or closed the connection before the commit. A retry can succeed.
+    /// The database cannot be reached, or closed the connection before the commit. A retry can
+    /// succeed.
     #[error("the database is unavailable: {0}")]
     Unavailable(String),
-    /// PostgreSQL is a standby, or `default_transaction_read_only` is set. Tables can be read, and a retry succeeds after a promotion.
+    /// PostgreSQL is a standby, or `default_transaction_read_only` is set. Tables can be read, and
+    /// a retry succeeds after a promotion.
     #[error("the database is read-only: {0}")]
     ReadOnly(String),
     /// The disk is full, or the file has its largest size.
@@ -74,7 +77,8 @@ pub enum StoreError {
     /// This binary can neither use nor migrate the schema.
     #[error("the database {0}")]
     Incompatible(Incompatible),
-    /// A migration did not get its locks in time. The text describes their holder. Earlier steps stay applied.
+    /// A migration did not get its locks in time. The text describes their holder. Earlier steps
+    /// stay applied.
     #[error(
         "the migration gave up after waiting {minutes} minutes for {0}: let it finish or end it, then run `stanchion migrate` again",
         minutes = MAX_WAIT.as_secs() / 60
@@ -92,7 +96,8 @@ pub enum StoreError {
         /// Error of the file system or of SQLite.
         reason: String,
     },
-    /// The SQLite file, or a table or index of PostgreSQL, is damaged. It has to be repaired or restored.
+    /// The SQLite file, or a table or index of PostgreSQL, is damaged. It has to be repaired or
+    /// restored.
     #[error("the database is damaged: {0}")]
     Damaged(String),
     /// This process may not write a file of the SQLite database.
@@ -131,8 +136,9 @@ impl StoreError {
         }
     }
 
-    /// Whether the error is transient: it is caused by the state of the database and not by the request. Besides the errors with
-    /// [`StoreError::retry_after`], these are a full disk and a statement timeout.
+    /// Whether the error is transient: it is caused by the state of the database and not by the
+    /// request. Besides the errors with [`StoreError::retry_after`], these are a full disk and a
+    /// statement timeout.
     pub fn is_transient(&self) -> bool {
         self.retry_after().is_some() || matches!(self, Self::Full(_) | Self::StatementTimeout)
     }

@@ -1,16 +1,18 @@
-//! The change feed: an outbox table. Each write appends to it in its own transaction, and consumers read it.
+//! The change feed: an outbox table. Each write appends to it in its own transaction, and consumers
+//! read it.
 //!
 //! Each committed change is delivered at least once. The changes of a key arrive in commit order.
 //!
-//! On PostgreSQL the position of a consumer is a snapshot of the transactions that it has seen, not a row number. A slow
-//! transaction therefore delays only its own rows. On SQLite there is one writer, and the position is the number of the last row.
+//! On PostgreSQL the position of a consumer is a snapshot of the transactions that it has seen, not
+//! a row number. A slow transaction therefore delays only its own rows. On SQLite there is one
+//! writer, and the position is the number of the last row.
 //!
 //! A position is valid only within one *incarnation* of the database, which is a number that
 //! identifies an unbroken history of commits. The incarnation changes after a restore, and after a
 //! failover that may have lost commits.
 //!
-//! Consumers poll the table. A hint (`NOTIFY`, or a signal within the process) only starts the next poll earlier. A [`Follower`]
-//! runs that loop for a cache or an index.
+//! Consumers poll the table. A hint (`NOTIFY`, or a signal within the process) only starts the next
+//! poll earlier. A [`Follower`] runs that loop for a cache or an index.
 
 mod append;
 mod audience;
@@ -62,7 +64,8 @@ impl Kind {
         }
     }
 
-    /// Reads an unknown name as an update. A row that was edited by hand must not stop the feed's consumers.
+    /// Reads an unknown name as an update. A row that was edited by hand must not stop the feed's
+    /// consumers.
     fn parse(text: &str) -> Self {
         [Self::Created, Self::Deleted]
             .into_iter()
@@ -82,14 +85,16 @@ pub struct Change {
     pub version: i64,
     /// Kind of the change.
     pub kind: Kind,
-    /// State of the row after the change, for topics whose consumers need it. For example, stock is `available`, `low` or `out`.
+    /// State of the row after the change, for topics whose consumers need it. For example, stock is
+    /// `available`, `low` or `out`.
     pub state: Option<Cow<'static, str>>,
 }
 
 /// An entry of the feed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
-    /// Number of the entry. The numbers increase for each key, but entries of different keys can arrive in another order.
+    /// Number of the entry. The numbers increase for each key, but entries of different keys can
+    /// arrive in another order.
     pub seq: i64,
     /// Transaction that wrote the entry, see [`Transactions`].
     pub transaction: u64,

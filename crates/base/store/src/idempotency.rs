@@ -1,4 +1,5 @@
-//! Idempotency keys. The response to a request is stored in the transaction of its effect, and returned again for a retry.
+//! Idempotency keys. The response to a request is stored in the transaction of its effect, and
+//! returned again for a retry.
 
 use std::time::Duration;
 
@@ -45,7 +46,8 @@ pub struct StoredResponse {
 /// Result of a claim.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Claim {
-    /// The key is new. Execute the request, then call [`IdempotencyKey::respond`] in the same transaction.
+    /// The key is new. Execute the request, then call [`IdempotencyKey::respond`] in the same
+    /// transaction.
     Fresh,
     /// The request is a retry. Return this response and change nothing.
     Answered(StoredResponse),
@@ -60,7 +62,8 @@ impl IdempotencyKey {
     /// this waits for a concurrent transaction with the same key.
     ///
     /// # Errors
-    /// [`StoreError::Busy`] if that transaction does not finish within the lock timeout, or another error of the database.
+    /// [`StoreError::Busy`] if that transaction does not finish within the lock timeout, or another
+    /// error of the database.
     pub async fn claim(&self, tx: &mut Tx, keep: Duration) -> Result<Claim, StoreError> {
         let keep_us = micros(keep);
         match tx.kind() {

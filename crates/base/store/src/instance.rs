@@ -28,7 +28,8 @@ impl std::fmt::Debug for Instance {
 }
 
 impl Instance {
-    /// Derives a key for one purpose from the configured secret, or from the secret in the database.
+    /// Derives a key for one purpose from the configured secret, or from the secret in the
+    /// database.
     ///
     /// `context` contains application, date and purpose, as BLAKE3 requires for key derivation.
     pub fn derive_key(&self, context: &str) -> [u8; 32] {
@@ -61,8 +62,8 @@ impl Store {
         Ids::new(self.clock().clone(), Entropy::system()).next()
     }
 
-    /// Gives the database a new incarnation, as after a restore. Consumers of the change feed are notified, and each `ETag` becomes
-    /// invalid.
+    /// Gives the database a new incarnation, as after a restore. Consumers of the change feed are
+    /// notified, and each `ETag` becomes invalid.
     pub async fn renew_incarnation(&self) -> Result<(), StoreError> {
         let (id, _) = self.ensure_instance().await?;
         self.renew(id).await?;
@@ -89,8 +90,9 @@ impl Store {
     }
 }
 
-/// Also clears a feed from a dump, whose entries have the transaction ids of another cluster. A database that has only lost commits keeps
-/// its feed, because subscribers still wait for those entries.
+/// Also clears a feed from a dump, whose entries have the transaction ids of another cluster. A
+/// database that has only lost commits keeps its feed, because subscribers still wait for those
+/// entries.
 async fn renew_postgres(
     postgres: &Postgres,
     instance: Uuid,

@@ -54,7 +54,8 @@ pub const MIGRATIONS: Migrations = migrations! {
 /// servers of the previous release keep running during an upgrade.
 #[derive(Clone, Copy, Debug)]
 pub struct Migrations {
-    /// Name of the crate. Its tables are in the schema `stanchion_<component>`, or have the prefix `stanchion_<component>_`.
+    /// Name of the crate. Its tables are in the schema `stanchion_<component>`, or have the prefix
+    /// `stanchion_<component>_`.
     pub component: &'static str,
     /// Steps for SQLite.
     pub sqlite: &'static [Migration],
@@ -63,7 +64,8 @@ pub struct Migrations {
 }
 
 impl Migrations {
-    /// Applies the missing steps to a SQLite file that no [`Store`] has opened, and returns their number. It begins no transaction.
+    /// Applies the missing steps to a SQLite file that no [`Store`] has opened, and returns their
+    /// number. It begins no transaction.
     pub fn apply_to_file(self, connection: &rusqlite::Connection) -> Result<usize, StoreError> {
         apply_sqlite::apply_to_file(connection, self)
     }
@@ -71,9 +73,10 @@ impl Migrations {
 
 /// One step. It is applied once, in a transaction.
 ///
-/// On PostgreSQL, a step that starts with the line `-- no-transaction` runs outside of one. It must be a single statement that blocks
-/// neither reads nor writes and can be repeated after a crash, such as `CREATE INDEX CONCURRENTLY IF NOT EXISTS`. An invalid index from
-/// an earlier attempt is dropped first.
+/// On PostgreSQL, a step that starts with the line `-- no-transaction` runs outside of one. It must
+/// be a single statement that blocks neither reads nor writes and can be repeated after a crash,
+/// such as `CREATE INDEX CONCURRENTLY IF NOT EXISTS`. An invalid index from an earlier attempt is
+/// dropped first.
 #[derive(Clone, Copy, Debug)]
 pub struct Migration {
     /// 1, 2, 3, … without gaps.
@@ -129,13 +132,14 @@ impl fmt::Display for PendingMigration {
 pub struct Upgrade {
     /// Number of steps that this call has applied.
     pub applied: usize,
-    /// Copy of the SQLite file from before these steps; `None` if the database was new or up to date.
+    /// Copy of the SQLite file from before these steps; `None` if the database was new or up to
+    /// date.
     pub copy: Option<PathBuf>,
 }
 
 impl Store {
-    /// Makes the store [ready](Store::ready) for a crate with these `tables`. Missing migrations are applied if `migrate` is set,
-    /// and are an error otherwise.
+    /// Makes the store [ready](Store::ready) for a crate with these `tables`. Missing migrations
+    /// are applied if `migrate` is set, and are an error otherwise.
     pub async fn prepare(&self, tables: Migrations, migrate: bool) -> Result<(), StoreError> {
         let schema = [MIGRATIONS, tables];
         if migrate {
@@ -155,13 +159,14 @@ impl Store {
     /// are ignored, because each step is compatible with the release before it.
     ///
     /// # Errors
-    /// [`StoreError::Incompatible`] before any step is applied, [`StoreError::MigrationBlocked`], or another error of the database.
+    /// [`StoreError::Incompatible`] before any step is applied, [`StoreError::MigrationBlocked`],
+    /// or another error of the database.
     pub async fn migrate(&self, sets: &[Migrations]) -> Result<usize, StoreError> {
         Ok(self.apply_pending(sets, None).await?.applied)
     }
 
-    /// Like [`Store::migrate`], but first copies a SQLite file to [`Store::upgrade_copy_path`]. Pass all crates in one call, because each
-    /// copy replaces the previous one.
+    /// Like [`Store::migrate`], but first copies a SQLite file to [`Store::upgrade_copy_path`].
+    /// Pass all crates in one call, because each copy replaces the previous one.
     pub async fn upgrade(&self, sets: &[Migrations]) -> Result<Upgrade, StoreError> {
         let copy = self.upgrade_copy_path();
         self.apply_pending(sets, copy.as_deref()).await
@@ -188,7 +193,8 @@ impl Store {
         let postgres = match self.backend() {
             Backend::Postgres(pooled) => direct.as_ref().unwrap_or(pooled),
             Backend::Sqlite(sqlite) => {
-                // A command that only reads must not wait for the write lock, and can use a read-only file.
+                // A command that only reads must not wait for the write lock, and can use a
+                // read-only file.
                 if self.pending_migrations(sets).await?.is_empty() {
                     return Ok(Upgrade::default());
                 }
@@ -231,7 +237,8 @@ impl Store {
     /// Checks that every step of `sets` has been applied.
     ///
     /// # Errors
-    /// [`StoreError::Incompatible`], or else [`StoreError::SchemaTooOld`] for the first crate with missing steps.
+    /// [`StoreError::Incompatible`], or else [`StoreError::SchemaTooOld`] for the first crate with
+    /// missing steps.
     pub async fn check_schema(&self, sets: &[Migrations]) -> Result<(), StoreError> {
         let history = self.migration_history(sets).await?;
         history.check(sets)?;
@@ -250,7 +257,8 @@ impl Store {
         Ok(())
     }
 
-    /// Returns a warning if the database has steps that `sets` lack, as it does during a rolling upgrade and after a rollback.
+    /// Returns a warning if the database has steps that `sets` lack, as it does during a rolling
+    /// upgrade and after a rollback.
     pub async fn describe_newer_schema(
         &self,
         sets: &[Migrations],

@@ -1,15 +1,17 @@
 //! Immutable objects on local disk, S3 or Azure, with references in the database.
 //!
-//! The key of an object depends on its content, so that an object is written once and never changes. An object is deleted some
-//! time after its last reference is gone:
+//! The key of an object depends on its content, so that an object is written once and never
+//! changes. An object is deleted some time after its last reference is gone:
 //!
-//! 1. [`Objects::hold`] adds a reference in the caller's transaction. The object is written **after** the commit. If the object
-//!    must be written before its owner exists, call [`Objects::stage`] first and [`Objects::adopt`] later. Without `adopt` the
-//!    object is collected.
+//! 1. [`Objects::hold`] adds a reference in the caller's transaction. The object is written
+//!    **after** the commit. If the object must be written before its owner exists, call
+//!    [`Objects::stage`] first and [`Objects::adopt`] later. Without `adopt` the object is
+//!    collected.
 //! 2. [`Objects::release`] removes all of an owner's references, and marks those objects as
 //!    candidates for deletion.
-//! 3. [`Objects::collect`] locks an object that has been marked for the grace period and checks its references again. If there are
-//!    none, it commits the start of the deletion, deletes the object, and removes the row.
+//! 3. [`Objects::collect`] locks an object that has been marked for the grace period and checks its
+//!    references again. If there are none, it commits the start of the deletion, deletes the
+//!    object, and removes the row.
 //!
 //! If a new reference races with a deletion, it either comes before the lock and prevents the
 //! deletion, or fails because the deletion has begun. In the second case, the caller retries and
@@ -139,7 +141,8 @@ pub struct Collected {
 }
 
 impl Objects {
-    /// Checks the arguments of [`Objects::open`], and that the store exists and can be read. It creates nothing.
+    /// Checks the arguments of [`Objects::open`], and that the store exists and can be read. It
+    /// creates nothing.
     ///
     /// # Errors
     /// [`ObjectsError::Config`], and those of [`place::probe`].
@@ -152,16 +155,19 @@ impl Objects {
         Ok(!references::newest(store, Uuid::nil()).await?.is_empty())
     }
 
-    /// Opens `file:DIRECTORY`, `s3://BUCKET/PREFIX` or `az://CONTAINER/PREFIX`. The references are in `store`.
+    /// Opens `file:DIRECTORY`, `s3://BUCKET/PREFIX` or `az://CONTAINER/PREFIX`. The references are
+    /// in `store`.
     ///
-    /// `settings` contains the credentials, region and endpoint of S3 or Azure. The names are the usual environment variables, for
-    /// example `AWS_ACCESS_KEY_ID` or `AZURE_STORAGE_ACCOUNT_NAME`. Other settings are ignored.
+    /// `settings` contains the credentials, region and endpoint of S3 or Azure. The names are the
+    /// usual environment variables, for example `AWS_ACCESS_KEY_ID` or
+    /// `AZURE_STORAGE_ACCOUNT_NAME`. Other settings are ignored.
     ///
-    /// A missing directory is created now. Later, all requests fail with [`ObjectsError::NoStore`] while the directory, bucket or
-    /// container does not exist.
+    /// A missing directory is created now. Later, all requests fail with [`ObjectsError::NoStore`]
+    /// while the directory, bucket or container does not exist.
     ///
     /// # Errors
-    /// [`ObjectsError::Config`] if the URL is invalid, a directory cannot be created, or this build does not include the feature.
+    /// [`ObjectsError::Config`] if the URL is invalid, a directory cannot be created, or this build
+    /// does not include the feature.
     pub fn open(
         store: &Store,
         url: &str,
@@ -178,7 +184,8 @@ impl Objects {
         })
     }
 
-    /// Sets the timeout for the start of a read, and for a write of up to 5 MiB, with all retries. The default is 10 seconds.
+    /// Sets the timeout for the start of a read, and for a write of up to 5 MiB, with all retries.
+    /// The default is 10 seconds.
     #[must_use]
     pub fn with_timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
@@ -193,8 +200,8 @@ impl Objects {
         references::hold(tx, owner, keys).await
     }
 
-    /// Registers an object that will be written before it has a reference. It is collected after the grace period, unless it gets a
-    /// reference.
+    /// Registers an object that will be written before it has a reference. It is collected after
+    /// the grace period, unless it gets a reference.
     pub async fn stage(&self, key: &ObjectKey) -> Result<(), StoreError> {
         let mut tx = self.store.begin().await?;
         let key = vec![key.to_string()];
@@ -203,8 +210,8 @@ impl Objects {
         tx.commit().await
     }
 
-    /// Adds a reference from `owner` to a staged object that has been written. Returns `false`, without a reference, if the object has
-    /// been collected after the grace period.
+    /// Adds a reference from `owner` to a staged object that has been written. Returns `false`,
+    /// without a reference, if the object has been collected after the grace period.
     pub async fn adopt(tx: &mut Tx, owner: Uuid, key: &ObjectKey) -> Result<bool, StoreError> {
         let exists = references::unmark(tx, key.as_str()).await?;
         if exists {
@@ -235,7 +242,8 @@ impl Objects {
         }
     }
 
-    /// Writes a file as an object, atomically and in parts of 5 MiB. Returns `false` if the key exists already.
+    /// Writes a file as an object, atomically and in parts of 5 MiB. Returns `false` if the key
+    /// exists already.
     pub async fn put_file(&self, key: &ObjectKey, file: &FilePath) -> Result<bool, ObjectsError> {
         let mut file = tokio::fs::File::open(file).await?;
         let first = part(&mut file).await?;
@@ -275,7 +283,8 @@ impl Objects {
     /// Reads an object.
     ///
     /// # Errors
-    /// [`ObjectsError::NotFound`], [`ObjectsError::Range`] if the range is empty, or [`ObjectsError::Unavailable`].
+    /// [`ObjectsError::NotFound`], [`ObjectsError::Range`] if the range is empty, or
+    /// [`ObjectsError::Unavailable`].
     pub async fn get(&self, key: &ObjectKey, wanted: Wanted) -> Result<Found, ObjectsError> {
         let at = self.at(key.as_str());
         let range = match wanted {
@@ -348,8 +357,8 @@ impl Objects {
         Ok(collected)
     }
 
-    /// Removes the files of interrupted uploads from a local directory and returns their number. S3 and Azure have their own rules for
-    /// incomplete uploads.
+    /// Removes the files of interrupted uploads from a local directory and returns their number. S3
+    /// and Azure have their own rules for incomplete uploads.
     ///
     /// # Errors
     /// [`ObjectsError::File`] if the directory cannot be read, or [`ObjectsError::NotOwner`].
@@ -376,7 +385,8 @@ impl Objects {
         }
     }
 
-    /// Sends a request through the circuit breaker. The outer error means that there is no response.
+    /// Sends a request through the circuit breaker. The outer error means that there is no
+    /// response.
     async fn call<T>(
         &self,
         request: impl Future<Output = object_store::Result<T>>,
@@ -395,12 +405,14 @@ impl Objects {
         response.map_err(|_elapsed| ObjectsError::Unavailable("timeout".to_owned()))
     }
 
-    /// Deletes an object. Returns `false` if the store rejected it. After an error the result is unknown.
+    /// Deletes an object. Returns `false` if the store rejected it. After an error the result is
+    /// unknown.
     async fn delete(&self, key: &str, within: Duration) -> Result<bool, ObjectsError> {
         use object_store::Error::{NotFound, PermissionDenied, Unauthenticated};
 
         let timeout = || ObjectsError::Unavailable("timeout".to_owned());
-        // After a long pause of this process another collector may have finished, and the key may be in use again.
+        // After a long pause of this process another collector may have finished, and the key may
+        // be in use again.
         if within.is_zero() {
             return Err(timeout());
         }

@@ -8,7 +8,8 @@ use std::time::Duration;
 use metrics::{Gauge, counter, gauge, histogram};
 use stanchion_kernel::Clock;
 
-/// Records the duration of a statement or a group of statements, as `stanchion_db_statement_seconds`.
+/// Records the duration of a statement or a group of statements, as
+/// `stanchion_db_statement_seconds`.
 pub fn statement(name: &'static str, took: Duration, ok: bool) {
     histogram!("stanchion_db_statement_seconds", "statement" => name).record(took.as_secs_f64());
     if !ok {
@@ -63,8 +64,9 @@ impl Fault {
         }
     }
 
-    /// Counts an error of the database, and returns its text. A full disk fails each write, so that only the first of several errors
-    /// is logged. Errors that report damage are all logged, because each can name another part.
+    /// Counts an error of the database, and returns its text. A full disk fails each write, so that
+    /// only the first of several errors is logged. Errors that report damage are all logged,
+    /// because each can name another part.
     pub(crate) fn report(self, error: &dyn Display) -> String {
         counter!("stanchion_db_faults_total", "fault" => self.label()).increment(1);
         let is_new = match self {
@@ -98,7 +100,8 @@ pub(crate) fn committed() {
     HAS_FAULTS.store(!current.0.is_empty(), Ordering::Relaxed);
 }
 
-/// Time without an error after which a fault can end. While a disk is nearly full, small writes succeed and larger ones fail.
+/// Time without an error after which a fault can end. While a disk is nearly full, small writes
+/// succeed and larger ones fail.
 const QUIET: Duration = Duration::from_secs(10);
 
 static CLOCK: LazyLock<Clock> = LazyLock::new(Clock::system);

@@ -1,7 +1,7 @@
 //! The one way to talk to PostgreSQL.
 //!
-//! The database is usually on another host, so a request should wait for it once to read and once to write. Put the statements that
-//! belong together into a [`Pipeline`]:
+//! The database is usually on another host, so a request should wait for it once to read and once
+//! to write. Put the statements that belong together into a [`Pipeline`]:
 //!
 //! ```no_run
 //! use stanchion_store::postgres::{Executor as _, Pipeline, query, query_scalar};
@@ -83,7 +83,8 @@ pub struct Postgres {
     pool: Pool,
     pub(crate) clock: Clock,
     pub(crate) last_log: LastLog,
-    /// A permit for each write that may run. There are fewer than connections, because writes can wait for row locks.
+    /// A permit for each write that may run. There are fewer than connections, because writes can
+    /// wait for row locks.
     writes: Arc<Semaphore>,
     /// A permit for a write on the connection of each kind of [`Reserved`] work.
     reserved_writes: Arc<[Arc<Semaphore>; Reserved::COUNT]>,
@@ -96,8 +97,8 @@ impl Postgres {
     /// Connects to a server.
     ///
     /// # Errors
-    /// [`StoreError::Config`] for an invalid URL, a version before 15 or another encoding than UTF-8, [`StoreError::Unavailable`] if
-    /// the server cannot be reached.
+    /// [`StoreError::Config`] for an invalid URL, a version before 15 or another encoding than
+    /// UTF-8, [`StoreError::Unavailable`] if the server cannot be reached.
     pub async fn open(config: &StoreConfig, clock: &Clock) -> Result<Self, StoreError> {
         let mut hosts = hosts(config)?;
         let listening = direct(config).as_ref().map(self::hosts).transpose()?;
@@ -133,7 +134,8 @@ impl Postgres {
     /// Gets a connection for reads, and records the wait.
     ///
     /// # Errors
-    /// [`StoreError::Busy`] after `acquire_timeout`, [`StoreError::Unavailable`] if the server is unreachable.
+    /// [`StoreError::Busy`] after `acquire_timeout`, [`StoreError::Unavailable`] if the server is
+    /// unreachable.
     pub async fn acquire(&self) -> Result<Connection, StoreError> {
         let started = self.clock.monotonic();
         let connection = self.pool.acquire().await;
@@ -141,7 +143,8 @@ impl Postgres {
         Ok(connection?)
     }
 
-    /// Updates `stanchion_db_round_trip_seconds`, and `stanchion_db_lock_waiters` if the role may read `pg_stat_activity`.
+    /// Updates `stanchion_db_round_trip_seconds`, and `stanchion_db_lock_waiters` if the role may
+    /// read `pg_stat_activity`.
     pub async fn probe(&self) -> Result<(), StoreError> {
         let mut connection = self.acquire().await?;
         let started = self.clock.monotonic();
@@ -205,8 +208,9 @@ impl Postgres {
     /// Starts a transaction without a round trip, by sending `BEGIN` together with its first
     /// pipeline.
     ///
-    /// That pipeline may read, lock and change local settings, but must not write: if someone canceled the `BEGIN`, the write would commit
-    /// alone. If the transaction defers statements or commits before its first pipeline, `BEGIN` gets a round trip of its own.
+    /// That pipeline may read, lock and change local settings, but must not write: if someone
+    /// canceled the `BEGIN`, the write would commit alone. If the transaction defers statements or
+    /// commits before its first pipeline, `BEGIN` gets a round trip of its own.
     pub async fn begin_with_reads(&self) -> Result<PgTransaction, StoreError> {
         Ok(PgTransaction::new(self.acquire().await?))
     }
@@ -229,8 +233,8 @@ impl Postgres {
     /// [`Store::begin`](crate::Store::begin), which would wait for a second one.
     ///
     /// # Errors
-    /// Errors of `run`, [`StoreError::CommitUnknown`] if the server does not respond, or [`StoreError::Busy`] if too many writes
-    /// wait.
+    /// Errors of `run`, [`StoreError::CommitUnknown`] if the server does not respond, or
+    /// [`StoreError::Busy`] if too many writes wait.
     pub fn timed_commit<T, E: From<StoreError>>(
         &self,
         name: &'static str,
@@ -248,7 +252,8 @@ impl Postgres {
         }
     }
 
-    /// `run` is boxed, because each caller would contain a copy of its state. Nested futures could otherwise exceed the stack.
+    /// `run` is boxed, because each caller would contain a copy of its state. Nested futures could
+    /// otherwise exceed the stack.
     async fn recorded<T, E, F: Future<Output = Result<T, E>>>(
         &self,
         name: &'static str,
@@ -270,7 +275,8 @@ impl Postgres {
     }
 }
 
-/// Number of concurrent writes. One connection belongs to the listener of the change feed, and a quarter is kept for reads.
+/// Number of concurrent writes. One connection belongs to the listener of the change feed, and a
+/// quarter is kept for reads.
 fn max_writes(max_connections: u32) -> usize {
     let writes = max_connections - max_connections / 4;
     writes.saturating_sub(1).max(1) as usize
@@ -285,7 +291,8 @@ fn hosts(config: &StoreConfig) -> Result<Hosts, StoreError> {
 }
 
 impl StoreConfig {
-    /// Connects to each host of PostgreSQL in `url` and `direct_url`, and describes whether it is encrypted and verified.
+    /// Connects to each host of PostgreSQL in `url` and `direct_url`, and describes whether it is
+    /// encrypted and verified.
     ///
     /// # Errors
     /// [`StoreError::Config`] if a URL is not a valid one of PostgreSQL.

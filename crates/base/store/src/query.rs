@@ -1,7 +1,7 @@
 //! One statement for both databases, for tables that are rarely used.
 //!
-//! Hot paths have a backend for each database, because their SQL differs in ways that matter. For a table of API keys it differs only in
-//! spelling. Such a statement is written once, for PostgreSQL:
+//! Hot paths have a backend for each database, because their SQL differs in ways that matter. For a
+//! table of API keys it differs only in spelling. Such a statement is written once, for PostgreSQL:
 //!
 //! ```sql
 //! SELECT id FROM stanchion_web.keys WHERE expires_at > now() + $1
@@ -20,10 +20,12 @@ use crate::postgres::{Decode, Interval, Parameter, PgQuery, PgRow, query};
 use crate::statement::Texts;
 use crate::{Backend, Reserved, Store, StoreError, StoredTime, Tx, TxKind};
 
-/// Longest duration in microseconds, about 146,000 years. Adding it to the current time overflows in neither database.
+/// Longest duration in microseconds, about 146,000 years. Adding it to the current time overflows
+/// in neither database.
 const MAX_DURATION_US: i64 = i64::MAX / 2;
 
-/// A statement with its values. Each method that runs it takes a function that converts a row, and returns all rows.
+/// A statement with its values. Each method that runs it takes a function that converts a row, and
+/// returns all rows.
 #[must_use]
 pub struct Query {
     name: &'static str,
@@ -94,8 +96,8 @@ impl Query {
         Self::from_texts(name, Texts::of(sql))
     }
 
-    /// Creates a query that waits for the advisory lock `key`, which its transaction then holds until
-    /// it ends. It does nothing on SQLite, which has only one writer.
+    /// Creates a query that waits for the advisory lock `key`, which its transaction then holds
+    /// until it ends. It does nothing on SQLite, which has only one writer.
     pub fn advisory_lock(name: &'static str, key: &'static str) -> Self {
         let sql = "SELECT 1
             FROM pg_advisory_xact_lock(hashtextextended($1, 0)) --? postgres";
@@ -143,7 +145,8 @@ impl Query {
         self
     }
 
-    /// Returns the statement for a [pipeline](crate::postgres::Pipeline), with its name. Read its rows through [`Row::Postgres`].
+    /// Returns the statement for a [pipeline](crate::postgres::Pipeline), with its name. Read its
+    /// rows through [`Row::Postgres`].
     pub fn into_postgres(self) -> PgQuery {
         let name = self.name;
         self.on_postgres().named(name)
@@ -178,7 +181,8 @@ impl Query {
     /// for locks.
     ///
     /// # Errors
-    /// [`StoreError::CommitUnknown`] if the connection is lost. After any other error of the database nothing is stored.
+    /// [`StoreError::CommitUnknown`] if the connection is lost. After any other error of the
+    /// database nothing is stored.
     pub async fn write<T: Send + 'static>(
         self,
         store: &Store,
@@ -269,7 +273,8 @@ pub fn convert_sqlite<T>(
     let mut names = Vec::new();
     let mut converted = Vec::new();
     while let Some(row) = rows.next()? {
-        // The names are final only now, because SQLite prepares a statement again after a migration.
+        // The names are final only now, because SQLite prepares a statement again after a
+        // migration.
         if names.is_empty() {
             let statement: &rusqlite::Statement<'_> = row.as_ref();
             names.extend(statement.column_names().into_iter().map(str::to_owned));
@@ -313,7 +318,8 @@ impl Row<'_> {
         })
     }
 
-    /// Reads a text, and replaces bytes that are not UTF-8. SQLite stores such text without complaint.
+    /// Reads a text, and replaces bytes that are not UTF-8. SQLite stores such text without
+    /// complaint.
     pub fn lossy_text(&self, column: &str) -> Result<String, StoreError> {
         let Self::Sqlite(row) = self else {
             return self.get(column);

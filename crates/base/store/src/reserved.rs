@@ -2,13 +2,14 @@
 /// when the pool is exhausted. These connections are in addition to
 /// [`max_connections`](crate::StoreConfig::max_connections).
 ///
-/// On PostgreSQL the connection is opened at its first use, and further calls use the shared pool while it is busy. On SQLite it is a
-/// reader thread.
+/// On PostgreSQL the connection is opened at its first use, and further calls use the shared pool
+/// while it is busy. On SQLite it is a reader thread.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reserved {
     /// Reservations, their commits and releases, and each [`Barrier`](crate::Barrier).
     Sales,
-    /// Polls of every [`Tail`](crate::feed::Tail) of this process, and the short statements of mitigations.
+    /// Polls of every [`Tail`](crate::feed::Tail) of this process, and the short statements of
+    /// mitigations.
     Feed,
     /// Checks of API keys.
     Keys,

@@ -86,7 +86,8 @@ mod tests {
 
     use super::*;
 
-    /// Looks up 1, 2 and 3 at once, while any query for 2 fails with `error`. Returns the results and the queries.
+    /// Looks up 1, 2 and 3 at once, while any query for 2 fails with `error`. Returns the results
+    /// and the queries.
     async fn look_up(error: Option<StoreError>) -> (Vec<Option<u32>>, Vec<Vec<u32>>) {
         let queries = Arc::new(Mutex::new(Vec::new()));
         let record = Arc::clone(&queries);

@@ -30,9 +30,10 @@ use writer::{Job, Writer};
 
 /// A SQLite file. Several processes on the same host can use it.
 ///
-/// Reads run on reader threads, each with its own connection. Writes run on one writer thread. Writes that wait during a commit
-/// share the next transaction (group commit). Each has its own savepoint, so that an error undoes only one write. The result is
-/// returned after the commit is on disk (`synchronous = FULL`).
+/// Reads run on reader threads, each with its own connection. Writes run on one writer thread.
+/// Writes that wait during a commit share the next transaction (group commit). Each has its own
+/// savepoint, so that an error undoes only one write. The result is returned after the commit is on
+/// disk (`synchronous = FULL`).
 #[derive(Clone, Debug)]
 pub struct Sqlite(Arc<Inner>, Option<Reserved>);
 
@@ -54,7 +55,8 @@ struct Inner {
     survey_deadline: Deadline,
 }
 
-/// Number of connections for lookups. More would not help, because all connections of a process share the locks of the log.
+/// Number of connections for lookups. More would not help, because all connections of a process
+/// share the locks of the log.
 const LOOKUPS: u32 = 2;
 /// Maximum number of surveys at the same time. Further ones wait.
 const SURVEYS: u32 = 4;
@@ -72,7 +74,8 @@ impl Sqlite {
     /// Opens a file and starts the threads. With `config.create`, a missing file is created.
     ///
     /// # Errors
-    /// [`StoreError::Missing`], [`StoreError::Foreign`], or another error if the file cannot be opened.
+    /// [`StoreError::Missing`], [`StoreError::Foreign`], or another error if the file cannot be
+    /// opened.
     pub(crate) fn open(
         path: &Path,
         config: &StoreConfig,
@@ -152,7 +155,8 @@ impl Sqlite {
         inner.in_use.close();
         // The writer is last, because a connection deletes the log only if it is the only one.
         inner.writer.close().await;
-        // Two processes that close the file at the same moment see each other, so that both keep the log.
+        // Two processes that close the file at the same moment see each other, so that both keep
+        // the log.
         if self.wal_bytes().is_some() {
             drop(open(&inner.path, &inner.config, Role::Reader));
         }
@@ -182,7 +186,8 @@ impl Sqlite {
     /// Runs `read` on a reader thread, in its own transaction.
     ///
     /// # Errors
-    /// Errors of `read`, [`StoreError::Busy`] if the queue is full, or other errors of the database.
+    /// Errors of `read`, [`StoreError::Busy`] if the queue is full, or other errors of the
+    /// database.
     pub async fn read<T, E, F>(&self, name: &'static str, read: F) -> Result<T, E>
     where
         T: Send + 'static,
@@ -195,8 +200,9 @@ impl Sqlite {
         self.timed(name, readers.run(read)).await
     }
 
-    /// Runs `read`, which finds a few rows by their keys. It runs on the calling thread if a connection is free, because a change of
-    /// threads would take longer than the read. Otherwise it runs on a reader thread.
+    /// Runs `read`, which finds a few rows by their keys. It runs on the calling thread if a
+    /// connection is free, because a change of threads would take longer than the read. Otherwise
+    /// it runs on a reader thread.
     pub async fn look_up<T, E, F>(&self, name: &'static str, read: F) -> Result<T, E>
     where
         T: Send + 'static,
@@ -217,8 +223,8 @@ impl Sqlite {
     /// An error of `write` undoes its own changes only.
     ///
     /// # Errors
-    /// Errors of `write`, [`StoreError::Busy`] if the queue is full or another process holds the lock for longer than
-    /// `acquire_timeout`, or other errors of the database.
+    /// Errors of `write`, [`StoreError::Busy`] if the queue is full or another process holds the
+    /// lock for longer than `acquire_timeout`, or other errors of the database.
     pub async fn write<T, E, F>(&self, name: &'static str, write: F) -> Result<T, E>
     where
         T: Send + 'static,
@@ -229,8 +235,9 @@ impl Sqlite {
         self.hint_after(result)
     }
 
-    /// Like [`Sqlite::write`], for one of a series of large writes. It has a transaction of its own: within a savepoint, each
-    /// statement takes longer than the one before it, because SQLite goes through the list of all changed pages.
+    /// Like [`Sqlite::write`], for one of a series of large writes. It has a transaction of its
+    /// own: within a savepoint, each statement takes longer than the one before it, because SQLite
+    /// goes through the list of all changed pages.
     ///
     /// Before each write, it leaves the write lock free for a moment. Other processes poll for that
     /// lock, and would never get it if the series took it again immediately. Run only one series at
@@ -241,7 +248,8 @@ impl Sqlite {
         E: From<StoreError> + Send + 'static,
         F: FnOnce(&Connection) -> Result<T, E> + Send + 'static,
     {
-        // The error `None` rolls back, because an empty commit would count as the end of a disk fault.
+        // The error `None` rolls back, because an empty commit would count as the end of a disk
+        // fault.
         let probe = self.0.writer.run(Job::Alone, |_| Err::<(), _>(None));
         if let Err(Some::<StoreError>(error)) = probe.await {
             return Err(error.into());
@@ -251,8 +259,8 @@ impl Sqlite {
         self.hint_after(result)
     }
 
-    /// Like [`Sqlite::write`], but without a hint. Use it for writes without a change in the feed, or call
-    /// [`Store::hint`](crate::Store::hint) later.
+    /// Like [`Sqlite::write`], but without a hint. Use it for writes without a change in the feed,
+    /// or call [`Store::hint`](crate::Store::hint) later.
     pub async fn write_unhinted<T, E, F>(&self, name: &'static str, write: F) -> Result<T, E>
     where
         T: Send + 'static,
@@ -300,8 +308,8 @@ impl Sqlite {
         result
     }
 
-    /// Runs a long read on its own thread and connection, in one transaction and without a timeout. It sorts in temporary files, so
-    /// that its memory is bounded.
+    /// Runs a long read on its own thread and connection, in one transaction and without a timeout.
+    /// It sorts in temporary files, so that its memory is bounded.
     pub async fn survey<T, F>(&self, name: &'static str, read: F) -> Result<T, StoreError>
     where
         T: Send + 'static,

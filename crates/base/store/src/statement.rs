@@ -10,10 +10,11 @@ use rusqlite::{Connection, Params};
 use crate::StoreError;
 use crate::query::{Query, Row, convert_sqlite};
 
-/// A statement whose text depends on the database, or has optional lines. Each of its texts is made once, so keep it in a `static`.
+/// A statement whose text depends on the database, or has optional lines. Each of its texts is made
+/// once, so keep it in a `static`.
 ///
-/// Write it for PostgreSQL. SQLite has no schemas and no row locks, and stores a time as a number of
-/// microseconds and JSON as text, so it gets another spelling:
+/// Write it for PostgreSQL. SQLite has no schemas and no row locks, and stores a time as a number
+/// of microseconds and JSON as text, so it gets another spelling:
 ///
 /// | written | PostgreSQL | SQLite |
 /// |---|---|---|
@@ -30,13 +31,15 @@ use crate::query::{Query, Row, convert_sqlite};
 /// | `:name`, instead of numbers | numbered, see [`Rendered::parameters`] | unchanged |
 /// | `id {in SELECT …}` | `id = ANY (ARRAY(SELECT …))` | `id IN (SELECT …)` |
 ///
-/// `= ANY` is always a lookup in an index. With `IN`, a plan that was made while the table was small could join it by reading all its
-/// rows, and a prepared statement keeps that plan while an import fills the table. It could also run the subquery again for each of them.
+/// `= ANY` is always a lookup in an index. With `IN`, a plan that was made while the table was
+/// small could join it by reading all its rows, and a prepared statement keeps that plan while an
+/// import fills the table. It could also run the subquery again for each of them.
 ///
-/// `sku {in texts $1}` and `id {in ids $1}` look for a value in a JSON array. `{numbers $1}` turns a JSON object into a table with the
-/// columns `id` and `number`.
+/// `sku {in texts $1}` and `id {in ids $1}` look for a value in a JSON array. `{numbers $1}` turns
+/// a JSON object into a table with the columns `id` and `number`.
 ///
-/// A line that ends in `--? a !b` is used only with the flag `a` and without `b`. On PostgreSQL, the flag `postgres` is always set.
+/// A line that ends in `--? a !b` is used only with the flag `a` and without `b`. On PostgreSQL,
+/// the flag `postgres` is always set.
 ///
 /// # Panics
 /// If a caller sets a flag that no line has. A misspelled flag would otherwise drop a filter.
@@ -93,7 +96,8 @@ impl Statement {
         }
     }
 
-    /// Adds the caller's own placeholders with their texts, such as `{product}` for a list of columns.
+    /// Adds the caller's own placeholders with their texts, such as `{product}` for a list of
+    /// columns.
     #[must_use]
     pub const fn with_placeholders(mut self, placeholders: Placeholders) -> Self {
         self.placeholders = placeholders;
@@ -162,7 +166,8 @@ impl Statement {
 }
 
 impl Texts {
-    /// Returns the texts of a statement that has no `static` of its own. A constant is never freed, so its address identifies it.
+    /// Returns the texts of a statement that has no `static` of its own. A constant is never freed,
+    /// so its address identifies it.
     pub(crate) fn of(template: &'static str) -> &'static Self {
         static BY_ADDRESS: RwLock<BTreeMap<(usize, usize), &'static Texts>> =
             RwLock::new(BTreeMap::new());

@@ -52,10 +52,12 @@ const TOUCH_POSTGRES: &str = include_str!("instance/touch_postgres.sql");
 const IS_WRITABLE: &str = include_str!("instance/is_writable_postgres.sql");
 
 impl Store {
-    /// Opens the database at `config.url`. Call [`Store::migrate`] or [`Store::check_schema`] next, then [`Store::ready`].
+    /// Opens the database at `config.url`. Call [`Store::migrate`] or [`Store::check_schema`] next,
+    /// then [`Store::ready`].
     ///
     /// # Errors
-    /// [`StoreError::Config`] for an invalid URL, [`StoreError::Unavailable`] if the database cannot be reached.
+    /// [`StoreError::Config`] for an invalid URL, [`StoreError::Unavailable`] if the database
+    /// cannot be reached.
     pub async fn open(
         config: StoreConfig,
         clock: Clock,
@@ -88,18 +90,21 @@ impl Store {
         })))
     }
 
-    /// Opens a database like [`Store::open`], with the clock and the randomness of the system. `database` is a URL or a
-    /// [`StoreConfig`].
+    /// Opens a database like [`Store::open`], with the clock and the randomness of the system.
+    /// `database` is a URL or a [`StoreConfig`].
     pub async fn connect(database: impl Into<StoreConfig>) -> Result<Self, StoreError> {
         Self::open(database.into(), Clock::system(), Entropy::system()).await
     }
 
-    /// Reads the identity of the database. Call it once before use, with the schema of [`MIGRATIONS`](crate::MIGRATIONS).
+    /// Reads the identity of the database. Call it once before use, with the schema of
+    /// [`MIGRATIONS`](crate::MIGRATIONS).
     ///
-    /// A read-only database is ready, too, if it has been used before. It has no [incarnation](Store::incarnation).
+    /// A read-only database is ready, too, if it has been used before. It has no
+    /// [incarnation](Store::incarnation).
     pub async fn ready(&self) -> Result<(), StoreError> {
         let instance = self.read_instance().await?;
-        // A standby has no position in the change feed, and a process that only reads the tables needs none.
+        // A standby has no position in the change feed, and a process that only reads the tables
+        // needs none.
         if self.is_writable().await? {
             position_at(self, Start::Now).await?;
         }
@@ -143,8 +148,8 @@ impl Store {
         Ok(tx)
     }
 
-    /// Like [`Store::begin`], for a transaction that reads or locks before it writes. On PostgreSQL that saves a round trip, see
-    /// [`Postgres::begin_with_reads`].
+    /// Like [`Store::begin`], for a transaction that reads or locks before it writes. On PostgreSQL
+    /// that saves a round trip, see [`Postgres::begin_with_reads`].
     pub async fn begin_with_reads(&self) -> Result<Tx, StoreError> {
         let (kind, permit) = match &self.0.backend {
             Backend::Sqlite(sqlite) => {
@@ -169,7 +174,8 @@ impl Store {
         barriers.map(Barriers::take).unwrap_or_default()
     }
 
-    /// Whether this process may write. A standby, a read-only file and a role without privileges can only be read.
+    /// Whether this process may write. A standby, a read-only file and a role without privileges
+    /// can only be read.
     pub async fn is_writable(&self) -> Result<bool, StoreError> {
         match &self.0.backend {
             Backend::Sqlite(sqlite) => {
@@ -188,10 +194,12 @@ impl Store {
     /// Checks that the database accepts writes, by making one that changes nothing. Call it once at
     /// startup, so that a server that cannot write fails immediately.
     ///
-    /// Do not call it for readiness: a full disk would remove all servers from the load balancer, although reads succeed.
+    /// Do not call it for readiness: a full disk would remove all servers from the load balancer,
+    /// although reads succeed.
     ///
     /// # Errors
-    /// [`StoreError::NotWritable`] with the file and its owner, [`StoreError::ReadOnly`] on a standby, or other errors of the database.
+    /// [`StoreError::NotWritable`] with the file and its owner, [`StoreError::ReadOnly`] on a
+    /// standby, or other errors of the database.
     pub async fn check_writable(&self) -> Result<(), StoreError> {
         match &self.0.backend {
             Backend::Sqlite(sqlite) => {
@@ -228,7 +236,8 @@ impl Store {
         }
     }
 
-    /// Closes a SQLite file, so that the last process leaves one complete file without a log. Later calls fail.
+    /// Closes a SQLite file, so that the last process leaves one complete file without a log. Later
+    /// calls fail.
     ///
     /// Call it before the process exits. The connections of PostgreSQL stay open.
     pub async fn close(&self) {
@@ -259,7 +268,8 @@ impl Store {
         self.0.hint.give(Audience::Feed);
     }
 
-    /// Like [`Store::hint`], but also tells the workers of these queues that there may be jobs to claim. Names must have no spaces.
+    /// Like [`Store::hint`], but also tells the workers of these queues that there may be jobs to
+    /// claim. Names must have no spaces.
     pub fn hint_jobs(&self, queues: BTreeSet<String>) {
         self.0.hint.give(Audience::Queues(queues));
     }
@@ -304,7 +314,8 @@ impl StoreConfig {
                         .to_owned(),
                 ))
             }
-            // For SQLite these are an in-memory database and a URI, but here they would become file names.
+            // For SQLite these are an in-memory database and a URI, but here they would become file
+            // names.
             Some(("sqlite", path))
                 if !["", ":memory:"].contains(&path) && !path.starts_with("file:") =>
             {

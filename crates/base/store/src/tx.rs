@@ -66,8 +66,9 @@ impl Tx {
     /// Commits the transaction to disk and sends a hint to the consumers of the feed.
     ///
     /// # Errors
-    /// [`StoreError::CommitUnknown`] if the connection or the disk failed during the commit. After any other error nothing
-    /// is stored. On PostgreSQL that can also be the error of a [deferred](InTransaction::defer) statement.
+    /// [`StoreError::CommitUnknown`] if the connection or the disk failed during the commit. After
+    /// any other error nothing is stored. On PostgreSQL that can also be the error of a
+    /// [deferred](InTransaction::defer) statement.
     pub async fn commit(self) -> Result<(), StoreError> {
         match self.kind {
             TxKind::Sqlite(tx, _) => tx.commit().await?,
@@ -92,10 +93,12 @@ impl Tx {
     }
 }
 
-/// An open transaction that the caller commits: a [`Tx`], or with the feature `sqlx` one from the application's own pool.
+/// An open transaction that the caller commits: a [`Tx`], or with the feature `sqlx` one from the
+/// application's own pool.
 ///
-/// A `sqlx` transaction must be on the same database as the store. It keeps the timeouts and the isolation level of its own
-/// connection. Its commit sends no notification, so workers and consumers of the change feed notice it at their next poll.
+/// A `sqlx` transaction must be on the same database as the store. It keeps the timeouts and the
+/// isolation level of its own connection. Its commit sends no notification, so workers and
+/// consumers of the change feed notice it at their next poll.
 pub trait Transaction: Send {
     /// Returns a transaction on PostgreSQL.
     ///
@@ -109,7 +112,8 @@ pub trait Transaction: Send {
     /// [`StoreError::Config`] if the transaction is on PostgreSQL.
     fn sqlite(&mut self) -> Result<(&mut SqliteTx, &Clock), StoreError>;
 
-    /// Makes the commit notify the workers of these queues, as [`Store::hint_jobs`] does. It has no effect on a `sqlx` transaction.
+    /// Makes the commit notify the workers of these queues, as [`Store::hint_jobs`] does. It has no
+    /// effect on a `sqlx` transaction.
     fn hint_jobs_on_commit(&mut self, _queues: BTreeSet<String>) {}
 }
 

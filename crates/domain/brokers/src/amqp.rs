@@ -12,9 +12,11 @@ use lapin::uri::{AMQPScheme, AMQPUri};
 
 use crate::{BrokerError, Receiver, Sender, Settings};
 
-/// Longest name of a queue or exchange. AMQP allows 255 bytes, and the dead-letter queue adds a suffix.
+/// Longest name of a queue or exchange. AMQP allows 255 bytes, and the dead-letter queue adds a
+/// suffix.
 const MAX_NAME_BYTES: usize = 250;
-/// Time between heartbeats that we ask for. A connection fails after twice this time without a byte.
+/// Time between heartbeats that we ask for. A connection fails after twice this time without a
+/// byte.
 const HEARTBEAT_SECONDS: u16 = 5;
 
 #[derive(Clone)]
@@ -34,7 +36,8 @@ enum Target {
 
 impl Address {
     pub(crate) fn parse(url: &str) -> Result<Self, BrokerError> {
-        // The reason repeats no part of the URL, because a password that is not percent-encoded can end up in any part.
+        // The reason repeats no part of the URL, because a password that is not percent-encoded can
+        // end up in any part.
         let invalid = |reason: &str| BrokerError::Config(format!("the URL is invalid: {reason}"));
         let (server, query) = url.split_once('?').unwrap_or((url, ""));
         let unescaped = "percent-encode the user, the password and the vhost";

@@ -29,7 +29,8 @@ impl Endpoint {
     /// Checks a URL without connecting.
     ///
     /// # Errors
-    /// [`BrokerError::Config`] for an invalid URL, an unknown parameter, or a broker that this build lacks.
+    /// [`BrokerError::Config`] for an invalid URL, an unknown parameter, or a broker that this
+    /// build lacks.
     pub fn parse(url: &str) -> Result<Self, BrokerError> {
         let address = match url.split_once("://").unwrap_or_default().0 {
             #[cfg(feature = "amqp")]
@@ -81,7 +82,8 @@ impl Endpoint {
         false
     }
 
-    /// Checks the host of a new webhook if it is an address or `localhost`. The addresses of a name are checked at each connection.
+    /// Checks the host of a new webhook if it is an address or `localhost`. The addresses of a name
+    /// are checked at each connection.
     pub fn check_address(&self, policy: &AddressPolicy) -> Result<(), BrokerError> {
         match &self.address {
             Address::Webhook(url) => policy
@@ -92,7 +94,8 @@ impl Endpoint {
         }
     }
 
-    /// Prepares the requests to a webhook, without sending one. A URL from an API caller needs a `policy`.
+    /// Prepares the requests to a webhook, without sending one. A URL from an API caller needs a
+    /// `policy`.
     ///
     /// # Errors
     /// [`BrokerError::Config`] for a broker, and for an address that the policy refuses.
@@ -144,7 +147,8 @@ impl Endpoint {
         }
     }
 
-    /// Checks a destination without sending an event. A webhook gets a `HEAD` request, and may respond with any status.
+    /// Checks a destination without sending an event. A webhook gets a `HEAD` request, and may
+    /// respond with any status.
     pub async fn check_destination(&self, settings: &Settings) -> Result<(), BrokerError> {
         match &self.address {
             Address::Webhook(url) => WebhookClient::new(url, settings, None)?.reach().await,

@@ -19,7 +19,8 @@ use crate::{BrokerError, Receiver, Sender, Settings};
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// Limit of one call, in which the client repeats failed requests.
 const TIMEOUT: Duration = Duration::from_secs(14);
-/// Age at which the client reads the topic's description again. A receiver notices a changed topic or a dead broker this way.
+/// Age at which the client reads the topic's description again. A receiver notices a changed topic
+/// or a dead broker this way.
 const METADATA_MAX_AGE: Duration = Duration::from_secs(3);
 
 #[derive(Clone)]
@@ -33,8 +34,8 @@ pub(crate) struct Address {
 }
 
 impl Address {
-    /// Parses by hand, because a list of hosts is not a valid URL. No error quotes the URL: an unescaped `/` or `?` would make the rest
-    /// of a password look like a topic or a parameter.
+    /// Parses by hand, because a list of hosts is not a valid URL. No error quotes the URL: an
+    /// unescaped `/` or `?` would make the rest of a password look like a topic or a parameter.
     pub(crate) fn parse(url: &str) -> Result<Self, BrokerError> {
         let rest = url.trim_start_matches("kafka://");
         let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
@@ -75,7 +76,8 @@ impl Address {
         })
     }
 
-    /// Returns where a new consumer group starts. It has no default, because either choice can do harm.
+    /// Returns where a new consumer group starts. It has no default, because either choice can do
+    /// harm.
     pub(crate) fn start(&self) -> Result<&Start, BrokerError> {
         let next_step = "add `start=earliest` to create a job for every record that the topic has kept, or `start=latest` for new records only";
         self.start.as_ref().ok_or_else(|| invalid(next_step))

@@ -9,7 +9,8 @@ use crate::BrokerError;
 /// Settings of a connection besides its URL.
 #[derive(Clone)]
 pub struct Settings {
-    /// Name of the source or webhook. The broker shows it, and the default consumer group of Kafka is `stanchion-NAME`.
+    /// Name of the source or webhook. The broker shows it, and the default consumer group of Kafka
+    /// is `stanchion-NAME`.
     pub name: String,
     /// Environment variables. SQS takes its credentials from those that start with `AWS_`.
     pub variables: Vec<(String, String)>,

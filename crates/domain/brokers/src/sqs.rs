@@ -1,4 +1,5 @@
-//! Amazon SQS, through its JSON protocol: <https://docs.aws.amazon.com/AWSSimpleQueueService/latest/APIReference/>.
+//! Amazon SQS, through its JSON protocol:
+//! <https://docs.aws.amazon.com/AWSSimpleQueueService/latest/APIReference/>.
 
 mod client;
 mod receiver;
@@ -11,7 +12,8 @@ use crate::{BrokerError, Receiver, Sender, Settings};
 
 /// Largest number of messages in one request, as SQS defines it.
 const REQUEST_SIZE: usize = 10;
-/// Number of concurrent requests. A message has at most 1 MiB, so this also limits a received batch to 80 MiB.
+/// Number of concurrent requests. A message has at most 1 MiB, so this also limits a received batch
+/// to 80 MiB.
 const CONCURRENCY: usize = 8;
 
 #[derive(Clone)]

@@ -1,4 +1,5 @@
-//! Webhooks, as the Standard Webhooks specification defines them: <https://www.standardwebhooks.com>.
+//! Webhooks, as the Standard Webhooks specification defines them:
+//! <https://www.standardwebhooks.com>.
 
 mod excerpt;
 
@@ -43,7 +44,8 @@ pub struct Reply {
 }
 
 impl Reply {
-    /// Returns whether the status confirms the event, blames the event, or says that the endpoint cannot take any.
+    /// Returns whether the status confirms the event, blames the event, or says that the endpoint
+    /// cannot take any.
     pub fn result(&self) -> Result<(), BrokerError> {
         let message = || format!("the endpoint responded with {}", self.status);
         match self.status {
@@ -99,7 +101,8 @@ impl WebhookClient {
         response.map(drop).map_err(unavailable)
     }
 
-    /// Sends an event. Each attempt is signed with the current time, because receivers reject a timestamp that is five minutes old.
+    /// Sends an event. Each attempt is signed with the current time, because receivers reject a
+    /// timestamp that is five minutes old.
     ///
     /// # Errors
     /// [`BrokerError::Unavailable`] if there is no response within `timeout`.

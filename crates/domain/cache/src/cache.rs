@@ -15,9 +15,11 @@ use crate::{CacheConfig, Cached, Codec, FeedAge, FeedState, Need, Redis, Source}
 
 /// Largest possible value of `-ln(x)` for the random numbers of early refreshes.
 const MAX_HEAD_START: u32 = 23;
-/// A value stays in Redis for this part (1/n) of its time to live, and then in the memory of a server for the same time.
+/// A value stays in Redis for this part (1/n) of its time to live, and then in the memory of a
+/// server for the same time.
 const SHARED_PART: u32 = 2;
-/// Distance from a deadline at which the precise clock is used. It is ten times the error of [`Clock::coarse_us`].
+/// Distance from a deadline at which the precise clock is used. It is ten times the error of
+/// [`Clock::coarse_us`].
 const MARGIN_US: u64 = 100_000;
 
 /// An in-process cache that is invalidated by the database's change feed. Cheap to clone.
@@ -95,7 +97,8 @@ where
     /// The load runs in its own task, and continues even if all its callers are canceled.
     ///
     /// # Errors
-    /// The error of `load`, which all waiting callers share. [`Cache::get_stale`] may have a value to return instead.
+    /// The error of `load`, which all waiting callers share. [`Cache::get_stale`] may have a value
+    /// to return instead.
     pub async fn get<F>(
         &self,
         key: &K,
@@ -137,7 +140,8 @@ where
         let entry = inner.table.get(key);
         if entry.is_some_and(|entry| inner.stale(&entry, now, stale).is_some()) {
             let fresh = async {
-                // A replaced load is not stored. If each caller replaced a slow one, the stale value would stay, and loads would pile up.
+                // A replaced load is not stored. If each caller replaced a slow one, the stale
+                // value would stay, and loads would pile up.
                 if let Some(outcome) = inner.table.outdated_load(key, inner.tolerates(need, now)) {
                     let _too_old_for_this_caller = finished(outcome).await;
                 }
@@ -153,14 +157,16 @@ where
         self.get(key, need, &load).await
     }
 
-    /// Like [`Cache::get`], but returns `None` instead of waiting for a load. `load` is only used for a refresh in the background.
+    /// Like [`Cache::get`], but returns `None` instead of waiting for a load. `load` is only used
+    /// for a refresh in the background.
     #[inline]
     pub fn try_get<F>(&self, key: &K, need: Need, load: impl Fn() -> F) -> Option<Cached<V>>
     where
         F: Future<Output = Result<V, E>> + Send + 'static,
     {
         let inner = &*self.0;
-        // The feed is checked first, because it is confirmed after its changes have removed their entries.
+        // The feed is checked first, because it is confirmed after its changes have removed their
+        // entries.
         let soon_us = inner.clock.coarse_us() + MARGIN_US;
         let is_hit = |entry: &Entry<V>| {
             soon_us < entry.refresh_from_us && entry.epoch == inner.table.epoch()
@@ -235,8 +241,9 @@ where
         self.load(key, Need::Current, &load).await.map(drop)
     }
 
-    /// Loads a value in the background, unless the key is being loaded or too many loads are in progress. Does nothing before the first
-    /// complete read of the feed, because the value could not be used.
+    /// Loads a value in the background, unless the key is being loaded or too many loads are in
+    /// progress. Does nothing before the first complete read of the feed, because the value could
+    /// not be used.
     pub fn refresh<F>(&self, key: &K, load: impl Fn() -> F)
     where
         F: Future<Output = Result<V, E>> + Send + 'static,
@@ -474,15 +481,16 @@ where
         }
     }
 
-    /// Whether a caller joins a load that a change at some time has outdated. Otherwise frequent changes would replace each slow load
-    /// with another one, and none would be stored.
+    /// Whether a caller joins a load that a change at some time has outdated. Otherwise frequent
+    /// changes would replace each slow load with another one, and none would be stored.
     fn tolerates(&self, need: Need, now: Duration) -> impl Fn(Duration) -> bool + use<K, V, E> {
         let grace = self.grace(need);
         move |changed_at| now.saturating_sub(changed_at) < grace
     }
 
-    /// Whether an entry is loaded again before it expires. The probability increases towards the expiry, and with the duration of
-    /// the load (XFetch), so that a few callers load popular entries early and none has to wait.
+    /// Whether an entry is loaded again before it expires. The probability increases towards the
+    /// expiry, and with the duration of the load (XFetch), so that a few callers load popular
+    /// entries early and none has to wait.
     fn is_due(&self, entry: &Entry<V>, now: Duration, state: FeedState) -> bool {
         let left = entry.expires_at.saturating_sub(now);
         if state != FeedState::Current || now.as_micros() < entry.refresh_from_us.into() {
@@ -581,7 +589,8 @@ where
         true
     }
 
-    /// Stores an entry, unless the load was detached, and returns its value to all waiting callers. Returns whether it was stored.
+    /// Stores an entry, unless the load was detached, and returns its value to all waiting callers.
+    /// Returns whether it was stored.
     fn finish(&self, entry: Entry<V>, source: Source) -> bool {
         let inner = &*self.cache.0;
         let found = cached(entry.clone(), source);

@@ -93,7 +93,8 @@ impl FeedAge {
         *self.locked()
     }
 
-    /// Records the start of a consumer, or that it has missed changes. All values must be forgotten afterwards.
+    /// Records the start of a consumer, or that it has missed changes. All values must be forgotten
+    /// afterwards.
     pub(crate) fn start_at(&self, at: Transactions) {
         *self.locked() = ReadRange::start(at);
     }

@@ -10,7 +10,8 @@ use crate::{FeedAge, observe};
 
 /// Timeout for a read of the change feed that a caller waits for.
 const TIMEOUT: Duration = Duration::from_secs(2);
-/// Time without a successful read, in addition to the poll interval, after which entries count as stale.
+/// Time without a successful read, in addition to the poll interval, after which entries count as
+/// stale.
 const TOLERANCE: Duration = Duration::from_secs(1);
 /// Number of changes that a new server reads if it shares values in Redis.
 const HISTORY: usize = 20_000;
@@ -65,7 +66,8 @@ impl Invalidator {
         Arc::clone(&self.age)
     }
 
-    /// Follows the feed and passes each change to `apply`. Returns only if the feed cannot be opened.
+    /// Follows the feed and passes each change to `apply`. Returns only if the feed cannot be
+    /// opened.
     ///
     /// # Errors
     /// Errors of the database at the start.
@@ -152,7 +154,8 @@ where
             self.age.start_at(transactions);
             (self.apply)(Changes::Any);
         }
-        // Loads that a change causes begin after this read, so that their values contain its changes.
+        // Loads that a change causes begin after this read, so that their values contain its
+        // changes.
         self.age.move_to(transactions);
         for entry in &page.entries {
             (self.apply)(Changes::One(entry));

@@ -107,7 +107,8 @@ impl SharedReads {
     }
 }
 
-/// `stanchion_cache_catch_up_duration_seconds`: time for which requests wait for a read of the change feed, by outcome.
+/// `stanchion_cache_catch_up_duration_seconds`: time for which requests wait for a read of the
+/// change feed, by outcome.
 pub(crate) fn caught_up(waited: Duration, is_successful: bool) {
     let outcome = if is_successful { "succeeded" } else { "failed" };
     histogram!("stanchion_cache_catch_up_duration_seconds", "outcome" => outcome)

@@ -1,4 +1,5 @@
-//! The connection to Redis. It is replaced in the background, so that no caller waits for a server that is down.
+//! The connection to Redis. It is replaced in the background, so that no caller waits for a server
+//! that is down.
 
 mod settings;
 
@@ -242,7 +243,8 @@ enum Connection {
 }
 
 impl Connection {
-    /// Returns an error if this is a connection to one node of a cluster, which has only a part of the keys.
+    /// Returns an error if this is a connection to one node of a cluster, which has only a part of
+    /// the keys.
     async fn refuse_single_node(&mut self) -> RedisResult<()> {
         let mut command = redis::cmd("CLUSTER");
         command.arg("INFO");

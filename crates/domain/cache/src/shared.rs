@@ -19,7 +19,8 @@ pub(crate) use coverage::ReadRange;
 
 const KEY_CONTEXT: &str = "stanchion 2026-12 keys of shared values";
 const CHECK_CONTEXT: &str = "stanchion 2026-12 check of shared values";
-/// Number of keys whose last change is known exactly. Keys with the same slot share the last change.
+/// Number of keys whose last change is known exactly. Keys with the same slot share the last
+/// change.
 const SLOTS: usize = 1 << 20;
 const CHECK: usize = blake3::OUT_LEN;
 /// Size of a value without its content: the check, and a transaction.
@@ -37,7 +38,8 @@ pub struct Codec<K, V> {
 
 /// Values of one cache in Redis.
 ///
-/// Keys and values contain keyed hashes, so that values of another database, of another application and of another cache are not used.
+/// Keys and values contain keyed hashes, so that values of another database, of another application
+/// and of another cache are not used.
 pub(crate) struct Shared<K, V> {
     redis: Redis,
     codec: Codec<K, V>,
@@ -51,7 +53,8 @@ pub(crate) struct Shared<K, V> {
 /// Changes that this process knows.
 struct Recorded {
     coverage: Coverage,
-    /// Monotonic time of the last unknown change. Values are refused until a later read of the feed.
+    /// Monotonic time of the last unknown change. Values are refused until a later read of the
+    /// feed.
     unknown_at: Option<Duration>,
 }
 
@@ -140,7 +143,8 @@ impl<K: std::hash::Hash, V> Shared<K, V> {
             .record(feed.range().incarnation, slot, transaction);
     }
 
-    /// Refuses all values until a read of the feed that begins after this call. Call it before the values are forgotten.
+    /// Refuses all values until a read of the feed that begins after this call. Call it before the
+    /// values are forgotten.
     pub(crate) fn record_unknown(&self, clock: &Clock) {
         // The clock is read under the lock, so that a concurrent call cannot store an earlier time.
         let mut recorded = self.recorded();

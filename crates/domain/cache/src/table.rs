@@ -1,14 +1,16 @@
 //! The entries of a cache and its loads in progress.
 //!
-//! The problem is a slow load. A request misses and reads a price of 10 from the database. Before it can store the value, a merchant changes
-//! the price to 12, and the change evicts the key, which has no entry yet. If the load now stored its 10, every later request would get the
-//! old price.
+//! The problem is a slow load. A request misses and reads a price of 10 from the database. Before
+//! it can store the value, a merchant changes the price to 12, and the change evicts the key, which
+//! has no entry yet. If the load now stored its 10, every later request would get the old price.
 //!
-//! So a load is registered under its key before it reads, and only a load that is still registered may store its result. An eviction ends the
-//! registration. The same registration prevents a cache stampede, because further requests join the load instead of starting their own.
-//! Evicting everything only starts a new *epoch*, which outdates all earlier entries and loads at once.
+//! So a load is registered under its key before it reads, and only a load that is still registered
+//! may store its result. An eviction ends the registration. The same registration prevents a cache
+//! stampede, because further requests join the load instead of starting their own. Evicting
+//! everything only starts a new *epoch*, which outdates all earlier entries and loads at once.
 //!
-//! A lock makes each step atomic, and no step waits. `table/interleavings.rs` checks every order of these steps.
+//! A lock makes each step atomic, and no step waits. `table/interleavings.rs` checks every order of
+//! these steps.
 
 #[cfg(test)]
 mod interleavings;
@@ -30,10 +32,12 @@ const MIN_SHARD_BYTES: u64 = 4 << 20;
 const MAX_SHARDS: u64 = 64;
 /// Approximate size of an entry without its key and value.
 const ENTRY_BYTES: u64 = 128;
-/// Expected size of an entry, and largest number of entries for which memory is allocated at the start.
+/// Expected size of an entry, and largest number of entries for which memory is allocated at the
+/// start.
 const EXPECTED_BYTES: u64 = 1024;
 const MAX_EXPECTED: u64 = 1_000_000;
-/// Changes within this time share a record of their time, so that [`MAX_ENDS`] records cover at least five minutes.
+/// Changes within this time share a record of their time, so that [`MAX_ENDS`] records cover at
+/// least five minutes.
 const END_PRECISION: Duration = Duration::from_millis(10);
 const MAX_ENDS: usize = 1 << 15;
 
@@ -78,7 +82,8 @@ pub(crate) struct Table<K, V, E> {
     epoch: AtomicU64,
     /// Entries and loads of earlier epochs have no grace period.
     grace_from: AtomicU64,
-    /// Recent epochs with the time of their end, in ascending order. It has its own lock, because [`Table::begin`] reads it.
+    /// Recent epochs with the time of their end, in ascending order. It has its own lock, because
+    /// [`Table::begin`] reads it.
     ends: Mutex<VecDeque<(u64, Duration)>>,
 }
 
@@ -120,7 +125,8 @@ impl<K: Clone + Eq + Hash, V: Clone, E> Table<K, V, E> {
         self.epoch.load(Ordering::Acquire)
     }
 
-    /// Time of the change that outdated the entries and loads of an epoch, or an earlier time; `None` for the current epoch.
+    /// Time of the change that outdated the entries and loads of an epoch, or an earlier time;
+    /// `None` for the current epoch.
     pub(crate) fn outdated_at(&self, epoch: u64) -> Option<Duration> {
         (epoch != self.epoch()).then(|| {
             let ends = self.ends.lock().unwrap_or_else(PoisonError::into_inner);
@@ -139,8 +145,8 @@ impl<K: Clone + Eq + Hash, V: Clone, E> Table<K, V, E> {
         (self.entries.len(), self.entries.weight())
     }
 
-    /// Joins the load of a key, or registers a new one, unless `source` accepts the entry. An outdated load is replaced, unless
-    /// `tolerates` accepts the time of the change.
+    /// Joins the load of a key, or registers a new one, unless `source` accepts the entry. An
+    /// outdated load is replaced, unless `tolerates` accepts the time of the change.
     pub(crate) fn begin(
         &self,
         key: &K,
@@ -205,7 +211,8 @@ impl<K: Clone + Eq + Hash, V: Clone, E> Table<K, V, E> {
         self.loads().remove(key, load);
     }
 
-    /// Ends a load that has not begun to read, unless a caller waits for it. Returns whether it has ended.
+    /// Ends a load that has not begun to read, unless a caller waits for it. Returns whether it has
+    /// ended.
     pub(crate) fn end_unwanted(&self, key: &K, load: &Load<V, E>) -> bool {
         let mut loads = self.loads();
         let is_unwanted = load.outcome.receiver_count() == 0;
@@ -215,7 +222,8 @@ impl<K: Clone + Eq + Hash, V: Clone, E> Table<K, V, E> {
         is_unwanted
     }
 
-    /// Removes an entry and detaches the load of its key. Callers that already wait get the result of this load, later ones do not.
+    /// Removes an entry and detaches the load of its key. Callers that already wait get the result
+    /// of this load, later ones do not.
     pub(crate) fn forget(&self, key: &K) {
         let mut loads = self.loads();
         loads.by_key.remove(key);

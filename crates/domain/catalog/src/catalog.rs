@@ -9,13 +9,15 @@ use crate::popularity::{ViewBatcher, view_batcher};
 use crate::read_batcher::ReadBatcher;
 use crate::unreadable::Known;
 
-/// Purpose of the key for cursors. The key is derived from this text, so that another text makes all cursors invalid.
+/// Purpose of the key for cursors. The key is derived from this text, so that another text makes
+/// all cursors invalid.
 const CURSOR_CONTEXT: &str = "stanchion 2026-11 catalog cursor check";
 
 /// The catalog in a database. Clones are cheap and share their state.
 ///
-/// Each change of a product increases its version and appends to the change feed in the same transaction. Every method that uses the
-/// database returns [`CatalogError::Store`](crate::CatalogError::Store) if it fails.
+/// Each change of a product increases its version and appends to the change feed in the same
+/// transaction. Every method that uses the database returns
+/// [`CatalogError::Store`](crate::CatalogError::Store) if it fails.
 #[derive(Clone, Debug)]
 pub struct Catalog {
     pub(crate) store: Store,

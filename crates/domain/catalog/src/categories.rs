@@ -1,4 +1,5 @@
-//! The category tree in the database. Its rules are in [`Tree`]. Writes of products add their missing categories.
+//! The category tree in the database. Its rules are in [`Tree`]. Writes of products add their
+//! missing categories.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
@@ -46,15 +47,16 @@ pub(crate) static IN_USE: Statement =
     statement("category_in_use", include_str!("categories/in_use.sql"));
 
 impl Catalog {
-    /// Lists all categories by key, at most [`MAX_CATEGORIES`](crate::MAX_CATEGORIES). Their `featured` is as stored, so it can contain
-    /// products that are deleted or not public; see [`Catalog::resolve_featured`].
+    /// Lists all categories by key, at most [`MAX_CATEGORIES`](crate::MAX_CATEGORIES). Their
+    /// `featured` is as stored, so it can contain products that are deleted or not public; see
+    /// [`Catalog::resolve_featured`].
     pub async fn categories(&self) -> Result<Vec<Category>, CatalogError> {
         let query = ALL.query();
         Ok(query.read(&self.store, read_category).await?)
     }
 
-    /// Lists the categories by key. Without `any_status`, only public products are featured, and a category needs a public product or a
-    /// rule, in it or in a descendant.
+    /// Lists the categories by key. Without `any_status`, only public products are featured, and a
+    /// category needs a public product or a rule, in it or in a descendant.
     pub async fn list_categories(&self, any_status: bool) -> Result<Vec<Category>, CatalogError> {
         let mut all = self.categories().await?;
         if !any_status {
@@ -72,7 +74,8 @@ impl Catalog {
         Ok(all)
     }
 
-    /// Removes the deleted products from `featured`, and without `any_status` also those that are not public.
+    /// Removes the deleted products from `featured`, and without `any_status` also those that are
+    /// not public.
     pub async fn resolve_featured(
         &self,
         categories: &mut [Category],
@@ -94,8 +97,9 @@ impl Catalog {
         Ok(())
     }
 
-    /// Lists the ancestors of a category, from the top level down to the category itself. The category is looked up by key, then by current
-    /// slug, then by old slug. The list is empty if there is no such category. Concurrent calls share a query.
+    /// Lists the ancestors of a category, from the top level down to the category itself. The
+    /// category is looked up by key, then by current slug, then by old slug. The list is empty if
+    /// there is no such category. Concurrent calls share a query.
     pub async fn category_path(
         &self,
         key_or_slug: &str,
@@ -114,7 +118,8 @@ impl Catalog {
         Ok(paths.pop().unwrap_or_default())
     }
 
-    /// Lists the keys of the categories of public products, in any order and without their ancestors.
+    /// Lists the keys of the categories of public products, in any order and without their
+    /// ancestors.
     pub async fn active_categories(&self) -> Result<Vec<String>, CatalogError> {
         let query = ACTIVE.query();
         Ok(query.read(&self.store, |row| row.lossy_text("key")).await?)
@@ -123,8 +128,9 @@ impl Catalog {
     /// Creates or changes a category. An edit without effect writes nothing.
     ///
     /// # Errors
-    /// [`CatalogError::Invalid`], also for a cycle and for a featured product that is unknown or repeated; [`CatalogError::InvalidPatch`],
-    /// [`CatalogError::TooManyCategories`], or [`CatalogError::NotFound`] for a patch.
+    /// [`CatalogError::Invalid`], also for a cycle and for a featured product that is unknown or
+    /// repeated; [`CatalogError::InvalidPatch`], [`CatalogError::TooManyCategories`], or
+    /// [`CatalogError::NotFound`] for a patch.
     pub async fn put_category(
         &self,
         key: &str,
@@ -152,7 +158,8 @@ impl Catalog {
         Ok(saved)
     }
 
-    /// Applies translators' entries to the categories with these keys, and returns the outcomes in the same order.
+    /// Applies translators' entries to the categories with these keys, and returns the outcomes in
+    /// the same order.
     pub async fn translate_categories(
         &self,
         groups: &[(&str, &[Entry])],
@@ -200,8 +207,8 @@ impl Catalog {
     /// Applies the undo of a category's change.
     ///
     /// # Errors
-    /// Those of [`Catalog::put_category`] and [`Catalog::delete_category`], or [`StoreError::Conflict`] if the category has changed since
-    /// the step was planned.
+    /// Those of [`Catalog::put_category`] and [`Catalog::delete_category`], or
+    /// [`StoreError::Conflict`] if the category has changed since the step was planned.
     pub async fn revert_category(
         &self,
         tx: &mut Tx,
@@ -247,7 +254,8 @@ impl Catalog {
         key: &str,
     ) -> Result<(), CatalogError> {
         self.check_unused(tx, key).await?;
-        // The deletion waits for writers of products in this category, which can in turn wait for the tree.
+        // The deletion waits for writers of products in this category, which can in turn wait for
+        // the tree.
         tx.shorten_lock_timeout().await?;
         let delete = DELETE.query().bind(key.to_owned());
         if delete.run_in(tx, |_| Ok(())).await?.is_empty() {
@@ -259,7 +267,8 @@ impl Catalog {
         Ok(append(tx, vec![category_change(key, Kind::Deleted, tree.now)]).await?)
     }
 
-    /// Creates the missing categories of writes in a transaction of their own, so that an import's batch does not lock the tree.
+    /// Creates the missing categories of writes in a transaction of their own, so that an import's
+    /// batch does not lock the tree.
     ///
     /// # Errors
     /// [`CatalogError::TooManyCategories`].
@@ -277,7 +286,8 @@ impl Catalog {
         Ok(tx.commit().await?)
     }
 
-    /// Checks that the products exist that an edit features. [`Tree::put`] rejects a malformed or overlong list.
+    /// Checks that the products exist that an edit features. [`Tree::put`] rejects a malformed or
+    /// overlong list.
     async fn check_featured(&self, edit: &CategoryEdit) -> Result<(), CatalogError> {
         let (CategoryEdit::Put(fields) | CategoryEdit::Patch(fields)) = edit;
         let ids = Vec::<Uuid>::deserialize(&fields["featured"]).unwrap_or_default();
@@ -355,7 +365,8 @@ async fn save(tx: &mut Tx, tree: Tree) -> Result<(), StoreError> {
     append(tx, tree.changes).await
 }
 
-/// Returns the changed categories as JSON for [`SAVE`], which also needs the fields that responses leave out.
+/// Returns the changed categories as JSON for [`SAVE`], which also needs the fields that responses
+/// leave out.
 fn changed_rows(tree: &Tree) -> String {
     #[derive(Serialize)]
     struct CategoryRow<'a> {

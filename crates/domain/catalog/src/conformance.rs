@@ -37,7 +37,8 @@ pub struct Subject {
 
 /// Calls `$callback!` with the list of all cases. This is the only place that lists them.
 ///
-/// Tokens after the name of the callback come first in its input, for example `conformance_cases!(define_tests open;)`.
+/// Tokens after the name of the callback come first in its input, for example
+/// `conformance_cases!(define_tests open;)`.
 #[macro_export]
 macro_rules! conformance_cases {
     ($callback:ident $($arguments:tt)*) => {
@@ -138,7 +139,8 @@ macro_rules! define_run {
         /// Runs the case `name` on an empty catalog.
         ///
         /// # Panics
-        /// If the catalog breaks the promise that the case is named after, or if there is no such case.
+        /// If the catalog breaks the promise that the case is named after, or if there is no such
+        /// case.
         pub async fn run(name: &str, subject: Subject) {
             match name {
                 $(stringify!($case) => Box::pin($module::$case(subject)).await,)*

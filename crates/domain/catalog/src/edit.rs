@@ -4,8 +4,9 @@
 //! {"name": "Shirt", "variants": [{"sku": "SHIRT-L", "options": {"Size": "L"}, "regular_price": 2900}], "remove_variants": ["0198…"]}
 //! ```
 //!
-//! Fields and variants that a document omits stay as they are, and `null` clears a field. A product with one variant can have that
-//! variant's fields at the top level, so that `{"name", "sku", "regular_price"}` is a whole product.
+//! Fields and variants that a document omits stay as they are, and `null` clears a field. A product
+//! with one variant can have that variant's fields at the top level, so that
+//! `{"name", "sku", "regular_price"}` is a whole product.
 
 mod description;
 mod fields;
@@ -28,7 +29,8 @@ use crate::model::{
 };
 use crate::{Audience, CatalogError, Markets, Precondition, ProductInput, VariantInput};
 
-/// The fields of a variant that can stand at the top level. The others would be ambiguous or pointless there.
+/// The fields of a variant that can stand at the top level. The others would be ambiguous or
+/// pointless there.
 pub const FLAT_FIELDS: [&str; 12] = [
     "sku",
     "enabled",
@@ -70,15 +72,17 @@ type Object = Map<String, Value>;
 pub enum EditKind {
     /// The body of a `POST`.
     Create,
-    /// A JSON Merge Patch (RFC 7396), which also merges nested objects such as `attributes` and `sale`.
+    /// A JSON Merge Patch (RFC 7396), which also merges nested objects such as `attributes` and
+    /// `sale`.
     Patch,
-    /// The body of a `PUT`, which may be a response that was read before. Each field that it has is replaced as a whole, and read-only
-    /// fields are ignored.
+    /// The body of a `PUT`, which may be a response that was read before. Each field that it has is
+    /// replaced as a whole, and read-only fields are ignored.
     Put,
-    /// A line of an import. It merges like a patch, but may come from an export of any shop, so it ignores read-only fields, versions,
-    /// and unknown ids.
+    /// A line of an import. It merges like a patch, but may come from an export of any shop, so it
+    /// ignores read-only fields, versions, and unknown ids.
     Line,
-    /// Like `Line`, but the fields that it omits get their defaults. The slug and other variants, markets and locales stay.
+    /// Like `Line`, but the fields that it omits get their defaults. The slug and other variants,
+    /// markets and locales stay.
     CompleteLine,
 }
 
@@ -96,7 +100,8 @@ impl EditKind {
     }
 }
 
-/// A document that was split into the product's own fields and its variants. Their values are checked when it is applied.
+/// A document that was split into the product's own fields and its variants. Their values are
+/// checked when it is applied.
 #[derive(Clone, Debug)]
 pub struct ProductEdit {
     kind: EditKind,
@@ -107,7 +112,8 @@ pub struct ProductEdit {
     variants: Vec<VariantEdit>,
     is_flat: bool,
     remove: Vec<Uuid>,
-    /// The variant that the request is about, so that the precondition guards it in place of the product's own fields.
+    /// The variant that the request is about, so that the precondition guards it in place of the
+    /// product's own fields.
     subject: Option<Uuid>,
 }
 
@@ -124,7 +130,8 @@ impl ProductEdit {
     /// Splits the document of a product.
     ///
     /// # Errors
-    /// [`CatalogError::InvalidPatch`] if it is not an object, or [`CatalogError::Invalid`] for the structure of its variants.
+    /// [`CatalogError::InvalidPatch`] if it is not an object, or [`CatalogError::Invalid`] for the
+    /// structure of its variants.
     pub fn parse(document: Value, kind: EditKind) -> Result<Self, CatalogError> {
         let mut edit = Self::empty(kind);
         edit.fields = into_object(document)?;
@@ -197,8 +204,8 @@ impl ProductEdit {
         }
     }
 
-    /// Iterates over the `stock` of each variant that has one, with the variant's [pointer](VariantInput::pointer). The catalog does not
-    /// look into it.
+    /// Iterates over the `stock` of each variant that has one, with the variant's
+    /// [pointer](VariantInput::pointer). The catalog does not look into it.
     pub fn stocks(&self) -> impl Iterator<Item = (&str, &Value)> {
         let variants = self.variants.iter();
         variants.filter_map(|variant| Some((&*variant.pointer, variant.stock.as_ref()?)))
@@ -235,14 +242,16 @@ impl ProductEdit {
         )
     }
 
-    /// Applies the document to a stored product, or creates one from it, in a shop with these `markets` and `locales`.
+    /// Applies the document to a stored product, or creates one from it, in a shop with these
+    /// `markets` and `locales`.
     ///
-    /// `precondition` guards the product's own fields, and each variant that the document writes or removes without its `version`.
-    /// `now` decides whether a stored sale has ended.
+    /// `precondition` guards the product's own fields, and each variant that the document writes or
+    /// removes without its `version`. `now` decides whether a stored sale has ended.
     ///
     /// # Errors
-    /// [`CatalogError::Changed`], [`CatalogError::Invalid`], [`CatalogError::NotFound`] if the variant of [`ProductEdit::of_variant`] is
-    /// gone, or [`CatalogError::Unreadable`] unless the document overwrites all unreadable fields.
+    /// [`CatalogError::Changed`], [`CatalogError::Invalid`], [`CatalogError::NotFound`] if the
+    /// variant of [`ProductEdit::of_variant`] is gone, or [`CatalogError::Unreadable`] unless the
+    /// document overwrites all unreadable fields.
     pub fn apply_in(
         &self,
         markets: &Markets,
@@ -283,7 +292,8 @@ impl ProductEdit {
         let earlier_errors = errors.len();
         let stored = self.find_variants(edits, current, &mut errors);
         if errors.len() > earlier_errors {
-            // A variant that was not found would count as new, and get misleading errors for all its missing fields.
+            // A variant that was not found would count as new, and get misleading errors for all
+            // its missing fields.
             errors.truncate(MAX_ERRORS);
             return Err(CatalogError::Invalid(errors));
         }
@@ -316,7 +326,8 @@ impl ProductEdit {
                     .version
                     .map_or_else(|| precondition.clone(), Precondition::Version),
             };
-            // Two clients that raise a price by one compute the same result. The second must fail, although it would change nothing.
+            // Two clients that raise a price by one compute the same result. The second must fail,
+            // although it would change nothing.
             if let Some((product, stored)) = current.zip(stored)
                 && edit.fields.keys().any(|name| name != "sku")
             {
@@ -369,7 +380,8 @@ impl ProductEdit {
         }
         let mut fields = fields::of_product(stored, &sent, self.kind, errors);
         if let Some(translations) = self.fields.get("translations") {
-            // The hashes must be those of the sanitized originals. Their errors are reported when the whole input is checked.
+            // The hashes must be those of the sanitized originals. Their errors are reported when
+            // the whole input is checked.
             let mut sanitized = fields.clone();
             sanitized.check(&mut Vec::new(), stored);
             let edit = TranslationsEdit {
@@ -437,7 +449,8 @@ impl ProductEdit {
         edits.iter().map(&mut find).collect()
     }
 
-    /// Checks that the document overwrites all unreadable fields, so that no placeholder is ever stored.
+    /// Checks that the document overwrites all unreadable fields, so that no placeholder is ever
+    /// stored.
     fn check_repairs(
         &self,
         product: &Product,
@@ -445,7 +458,8 @@ impl ProductEdit {
         stored: &[Option<&Variant>],
     ) -> Result<(), CatalogError> {
         let overwrites = |fields: &Object, name: &str| match self.kind {
-            // Naming one market or locale must not discard the others, which may still be recovered from the damaged text.
+            // Naming one market or locale must not discard the others, which may still be recovered
+            // from the damaged text.
             _ if matches!(name, "markets" | "translations") => {
                 fields.get(name).is_some_and(Value::is_null)
             }
@@ -494,7 +508,8 @@ impl ProductEdit {
         Ok(())
     }
 
-    /// Applies the edit of one variant, apart from its markets. A `price` that was sent back states its currency.
+    /// Applies the edit of one variant, apart from its markets. A `price` that was sent back states
+    /// its currency.
     fn variant_fields(
         &self,
         edit: &VariantEdit,

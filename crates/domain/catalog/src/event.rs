@@ -6,11 +6,14 @@ use stanchion_store::feed::{Change, Kind};
 
 use crate::Product;
 
-/// Topic of products in the change feed. A transaction has one entry for each product that it changes, with a [`ProductState`].
+/// Topic of products in the change feed. A transaction has one entry for each product that it
+/// changes, with a [`ProductState`].
 pub const TOPIC: &str = "product";
-/// Topic of images in the change feed. The version of an image is that of its product after the change.
+/// Topic of images in the change feed. The version of an image is that of its product after the
+/// change.
 pub const IMAGE_TOPIC: &str = "image";
-/// Topic of categories in the change feed. Categories have no version, so it is the time in microseconds.
+/// Topic of categories in the change feed. Categories have no version, so it is the time in
+/// microseconds.
 pub const CATEGORY_TOPIC: &str = "category";
 /// Topic of markets in the change feed. A new market counts as updated too.
 pub const MARKET_TOPIC: &str = "market";
@@ -18,11 +21,12 @@ pub const MARKET_TOPIC: &str = "market";
 pub const LOCALE_TOPIC: &str = "locale";
 /// Topic of the search's synonyms in the change feed. Only servers read it.
 pub const SYNONYMS_TOPIC: &str = "synonyms";
-/// State of a category's entry if the change keeps its name in every locale, its slug and its parent, which are all
-/// that breadcrumbs depend on.
+/// State of a category's entry if the change keeps its name in every locale, its slug and its
+/// parent, which are all that breadcrumbs depend on.
 pub const SAME_BREADCRUMBS: &str = "same_breadcrumbs";
 
-/// The pages that a change of a product concerns. A consumer could not look them up, because the product may be gone by then.
+/// The pages that a change of a product concerns. A consumer could not look them up, because the
+/// product may be gone by then.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ProductState {
@@ -37,8 +41,8 @@ pub struct ProductState {
     /// Whether they could see it before.
     #[serde(skip_serializing_if = "is_false")]
     pub was_public: bool,
-    /// Whether the availability of bundles that contain its variants may have changed: it enters or leaves the archive, or a variant
-    /// starts or stops tracking its stock.
+    /// Whether the availability of bundles that contain its variants may have changed: it enters or
+    /// leaves the archive, or a variant starts or stops tracking its stock.
     #[serde(skip_serializing_if = "is_false")]
     pub concerns_bundles: bool,
 }
@@ -68,13 +72,15 @@ impl ProductState {
         }
     }
 
-    /// Reads the state of an entry; `None` for another topic, or for an entry that was written by hand.
+    /// Reads the state of an entry; `None` for another topic, or for an entry that was written by
+    /// hand.
     pub fn of(change: &Change) -> Option<Self> {
         let state = change.state.as_deref().filter(|_| change.topic == TOPIC)?;
         serde_json::from_str(state).ok()
     }
 
-    /// Returns the slug and the previous slug. Unless `reveals_drafts`, a slug that shoppers could never open is left out.
+    /// Returns the slug and the previous slug. Unless `reveals_drafts`, a slug that shoppers could
+    /// never open is left out.
     pub fn slugs(&self, reveals_drafts: bool) -> (Option<&str>, Option<&str>) {
         let is_known = self.is_public || (self.was_public && self.former_slug.is_none());
         let slug = (reveals_drafts || is_known).then_some(&*self.slug);

@@ -1,4 +1,5 @@
-//! Reads the product that an edit names. On PostgreSQL, one statement both finds and reads it, which saves a round trip.
+//! Reads the product that an edit names. On PostgreSQL, one statement both finds and reads it,
+//! which saves a round trip.
 
 use std::collections::HashMap;
 

@@ -1,12 +1,13 @@
 //! The record of changes, bulk changes, and undo.
 //!
-//! An [`Action`] is one thing that an author does, such as a save or an import. The handle that [`Catalog::acting`] returns records each
-//! of its writes under that action, in the write's own transaction. Any other handle records nothing, and neither does a change
-//! through SQL. The history can therefore have gaps, so an undo resets a field only if that still has the value that the action gave it, and if the
-//! history has no later decision about it.
+//! An [`Action`] is one thing that an author does, such as a save or an import. The handle that
+//! [`Catalog::acting`] returns records each of its writes under that action, in the write's own
+//! transaction. Any other handle records nothing, and neither does a change through SQL. The
+//! history can therefore have gaps, so an undo resets a field only if that still has the value that
+//! the action gave it, and if the history has no later decision about it.
 //!
-//! A bulk change and an undo are both a [`Task`]. Its preview and its [`Run`] load and plan the products in the same way, one [`Batch`]
-//! at a time.
+//! A bulk change and an undo are both a [`Task`]. Its preview and its [`Run`] load and plan the
+//! products in the same way, one [`Batch`] at a time.
 
 pub(crate) mod batch;
 pub(crate) mod diff;
@@ -137,9 +138,11 @@ impl ActionKind {
 }
 
 impl Catalog {
-    /// Returns a handle that records its writes under this action. The action is stored with its first change.
+    /// Returns a handle that records its writes under this action. The action is stored with its
+    /// first change.
     ///
-    /// A [`Write`](crate::Write) belongs to the handle that has prepared it, so the writes of several actions can share a transaction.
+    /// A [`Write`](crate::Write) belongs to the handle that has prepared it, so the writes of
+    /// several actions can share a transaction.
     #[must_use]
     pub fn acting(&self, action: Action) -> Self {
         Self {
@@ -173,7 +176,8 @@ impl Catalog {
         self.action.is_some()
     }
 
-    /// Removes up to `limit` expired rows from each of the history's tables, and returns their number.
+    /// Removes up to `limit` expired rows from each of the history's tables, and returns their
+    /// number.
     pub async fn prune_history(&self, limit: u32) -> Result<usize, CatalogError> {
         let now = self.database_time().await?;
         let mut rows = 0;
@@ -188,7 +192,8 @@ impl Catalog {
     }
 }
 
-/// Returns the lowest id of a time. A UUIDv7 starts with 48 bits of milliseconds, so the primary keys serve as indexes by age.
+/// Returns the lowest id of a time. A UUIDv7 starts with 48 bits of milliseconds, so the primary
+/// keys serve as indexes by age.
 fn first_id_at(time: Timestamp) -> Uuid {
     Uuid::from_u128(u128::try_from(time.as_millis()).unwrap_or_default() << 80)
 }
@@ -199,7 +204,8 @@ fn read_kind<T: DeserializeOwned + Default>(row: &Row<'_>, column: &str) -> Resu
     Ok(serde_json::from_value(name).unwrap_or_default())
 }
 
-/// Returns the lowest id after this one. Ranges include their start, because the nil UUID stands for a category.
+/// Returns the lowest id after this one. Ranges include their start, because the nil UUID stands
+/// for a category.
 pub(crate) fn successor(id: Uuid) -> Uuid {
     Uuid::from_u128(id.as_u128().saturating_add(1))
 }

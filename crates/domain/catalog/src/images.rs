@@ -1,7 +1,8 @@
 //! The records of images. Their files are in the object store.
 //!
-//! To change images, lock those of a product with [`Catalog::lock_images`], change them in memory, and pass them to
-//! [`Catalog::save_images`]. However much has changed, the product gets one new revision and one entry in the change feed.
+//! To change images, lock those of a product with [`Catalog::lock_images`], change them in memory,
+//! and pass them to [`Catalog::save_images`]. However much has changed, the product gets one new
+//! revision and one entry in the change feed.
 
 mod lists;
 mod locked;
@@ -62,7 +63,8 @@ static LINK: Statement = statement("image_link", "UPDATE stanchion_catalog.varia
     WHERE id {in ids $2}");
 
 impl Catalog {
-    /// Reads the product of an image, even if it is unreadable; `None` if the image is missing or the product is deleted.
+    /// Reads the product of an image, even if it is unreadable; `None` if the image is missing or
+    /// the product is deleted.
     pub async fn product_of_image(&self, id: Uuid) -> Result<Option<Product>, CatalogError> {
         let query = Query::new("image_product", PRODUCT_OF).bind(id);
         match query.read(&self.store, product_id).await?.pop() {
@@ -95,8 +97,8 @@ impl Catalog {
             .await
     }
 
-    /// Lists up to `limit` images whose product was deleted, by id, after the id `after`. Their records remain until
-    /// [`Catalog::forget_image`], so that their files can be released.
+    /// Lists up to `limit` images whose product was deleted, by id, after the id `after`. Their
+    /// records remain until [`Catalog::forget_image`], so that their files can be released.
     pub async fn orphaned_images(
         &self,
         after: Option<Uuid>,
@@ -154,8 +156,9 @@ impl Catalog {
         Ok(locked)
     }
 
-    /// Writes the changes, in the transaction that has locked the images. The product keeps its revision if clients cannot see any of
-    /// them. A variant whose `image_ids` change counts as edited in the new revision.
+    /// Writes the changes, in the transaction that has locked the images. The product keeps its
+    /// revision if clients cannot see any of them. A variant whose `image_ids` change counts as
+    /// edited in the new revision.
     pub async fn save_images(&self, tx: &mut Tx, locked: LockedImages) -> Result<(), CatalogError> {
         let product = locked.product();
         // These go first, because a new image can have the bytes of a removed one.
@@ -200,7 +203,8 @@ async fn insert(tx: &mut Tx, product: Uuid, image: &StoredImage) -> Result<(), C
     execute(tx, query).await
 }
 
-/// Writes the renditions only if they have changed, so that moving an unreadable image does not erase them.
+/// Writes the renditions only if they have changed, so that moving an unreadable image does not
+/// erase them.
 async fn update(
     tx: &mut Tx,
     stored: &StoredImage,
@@ -247,7 +251,8 @@ fn bind_editable(query: Query, image: &StoredImage) -> Query {
         .bind(has_files.then(|| json(&image.inbox)))
 }
 
-/// Reads a row. Damaged values get defaults, so that the image can still be deleted, and does not block the others.
+/// Reads a row. Damaged values get defaults, so that the image can still be deleted, and does not
+/// block the others.
 fn read_image(row: &Row<'_>) -> Result<StoredImage, StoreError> {
     let renditions = read_json(row, "renditions");
     let state = serde_json::from_value(Value::String(row.get("state")?)).ok();

@@ -1,4 +1,5 @@
-//! Pages of products, and the scan of all of them. Each first finds ids in an index, and then reads those products.
+//! Pages of products, and the scan of all of them. Each first finds ids in an index, and then reads
+//! those products.
 
 mod orders;
 
@@ -32,7 +33,8 @@ const SCAN_PRODUCTS: u16 = 250;
 /// Size after which a chunk of a scan ends, in bytes of JSON.
 pub(crate) const SCAN_BYTES: usize = 4_000_000;
 
-/// Position of a product in a sort order, as a cursor contains it. The keys of other orders are empty.
+/// Position of a product in a sort order, as a cursor contains it. The keys of other orders are
+/// empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Position {
     name_key: String,
@@ -52,10 +54,11 @@ pub struct Scanned {
 }
 
 impl Catalog {
-    /// Lists a page of products. It ends early after [`MAX_LIST_BYTES`](crate::MAX_LIST_BYTES). Unreadable products are left out, so even
-    /// an empty page can have a successor.
+    /// Lists a page of products. It ends early after [`MAX_LIST_BYTES`](crate::MAX_LIST_BYTES).
+    /// Unreadable products are left out, so even an empty page can have a successor.
     ///
-    /// All pages together contain each product exactly once, even if other products are written at the same time.
+    /// All pages together contain each product exactly once, even if other products are written at
+    /// the same time.
     ///
     /// # Errors
     /// [`CatalogError::InvalidQuery`] or [`CatalogError::InvalidCursor`].
@@ -84,8 +87,9 @@ impl Catalog {
         })
     }
 
-    /// Removes each id, slug, SKU and category from a query that would match a product if it were the only filter. It reads no product.
-    /// The statuses still apply, so that a draft looks like a product that does not exist.
+    /// Removes each id, slug, SKU and category from a query that would match a product if it were
+    /// the only filter. It reads no product. The statuses still apply, so that a draft looks like a
+    /// product that does not exist.
     pub async fn remove_matched(&self, query: &mut ListQuery) -> Result<(), CatalogError> {
         if query.is_keyed() {
             let find = KEYS
@@ -120,9 +124,11 @@ impl Catalog {
         Ok(())
     }
 
-    /// Reads the next chunk of all readable products by id, for an export or a search index. Empty `statuses` accept any status.
+    /// Reads the next chunk of all readable products by id, for an export or a search index. Empty
+    /// `statuses` accept any status.
     ///
-    /// The chunks come from different states of the database. To correct that, follow the change feed from before the first one.
+    /// The chunks come from different states of the database. To correct that, follow the change
+    /// feed from before the first one.
     pub async fn scan(
         &self,
         after: Option<Uuid>,
@@ -248,7 +254,8 @@ impl ListQuery {
         check_limit(self.limit)
     }
 
-    /// It has the categories as they were given, so that a cursor stays valid if one gets another slug or is deleted.
+    /// It has the categories as they were given, so that a cursor stays valid if one gets another
+    /// slug or is deleted.
     fn fingerprint(&self) -> [u8; 16] {
         let Self {
             ids,

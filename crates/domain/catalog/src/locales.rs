@@ -1,7 +1,7 @@
 //! The stored locales.
 //!
-//! Their labels can take megabytes, and the cache and every search index need them. So the catalog keeps the locales that it has read last,
-//! and a read that finds the same versions shares those.
+//! Their labels can take megabytes, and the cache and every search index need them. So the catalog
+//! keeps the locales that it has read last, and a read that finds the same versions shares those.
 
 mod put;
 
@@ -40,7 +40,8 @@ impl Summary {
 }
 
 impl Catalog {
-    /// Reads all locales, including drafts. This takes one small query, and another for each locale that has changed.
+    /// Reads all locales, including drafts. This takes one small query, and another for each locale
+    /// that has changed.
     pub async fn locales(&self) -> Result<Locales, StoreError> {
         let summaries = VERSIONS.query().read(&self.store, read_summary).await?;
         let known = self.known_locales().clone();
@@ -63,7 +64,8 @@ impl Catalog {
         Ok(locales)
     }
 
-    /// Reads the tags of all locales. A write can rely on them without a lock, because no locale is ever deleted.
+    /// Reads the tags of all locales. A write can rely on them without a lock, because no locale is
+    /// ever deleted.
     pub async fn locale_tags(&self) -> Result<BTreeSet<String>, StoreError> {
         let tags: Vec<String> = VERSIONS
             .query()

@@ -72,7 +72,8 @@ pub(crate) fn read_market(row: &Row<'_>) -> Result<Market, StoreError> {
     })
 }
 
-/// A rate that was damaged by hand counts as missing. That shows no wrong price, spares the other markets, and a `PUT` repairs it.
+/// A rate that was damaged by hand counts as missing. That shows no wrong price, spares the other
+/// markets, and a `PUT` repairs it.
 pub(crate) fn read_fields(row: &Row<'_>) -> Result<MarketFields, StoreError> {
     let rate = row.get::<Option<String>>("rate")?.and_then(|text| {
         text.parse()
@@ -97,7 +98,8 @@ pub(crate) fn read_fields(row: &Row<'_>) -> Result<MarketFields, StoreError> {
     })
 }
 
-/// Reads the market that is joined to a variant, if there is one. The columns that a variant has too start with `market_`.
+/// Reads the market that is joined to a variant, if there is one. The columns that a variant has
+/// too start with `market_`.
 pub(crate) fn read_joined_market(row: &Row<'_>) -> Result<Option<Market>, StoreError> {
     let Some(key) = row.get::<Option<String>>("market_key")? else {
         return Ok(None);

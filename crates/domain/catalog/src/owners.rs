@@ -81,7 +81,8 @@ impl Catalog {
         Ok(owners.skus)
     }
 
-    /// Finds the product that has this slug, or else the last one that had it. Concurrent calls share a query.
+    /// Finds the product that has this slug, or else the last one that had it. Concurrent calls
+    /// share a query.
     pub async fn resolve_slug(&self, slug: &str) -> Result<Option<Uuid>, CatalogError> {
         let mut ids = self.reads.slug_owners.read(vec![slug.to_owned()]).await?;
         Ok(ids.pop().flatten())

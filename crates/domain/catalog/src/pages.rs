@@ -1,7 +1,8 @@
 //! The catalog's part of product pages.
 //!
-//! A page needs the stock of the product's SKUs, the path of its main category and the prior prices of its variants. Waiting for the
-//! product to learn those keys would cost a round trip. So each statement looks them up from the product's id, and all share one pipeline.
+//! A page needs the stock of the product's SKUs, the path of its main category and the prior prices
+//! of its variants. Waiting for the product to learn those keys would cost a round trip. So each
+//! statement looks them up from the product's id, and all share one pipeline.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +18,8 @@ use crate::{
 };
 
 /// Query for the SKUs of the products whose ids are in the array `$1`, as a subquery on PostgreSQL.
-// The condition on `version` is always true. Without it, the plan for a small table reads all of an index that has both other columns.
+// The condition on `version` is always true. Without it, the plan for a small table reads all of an
+// index that has both other columns.
 pub const SKUS_OF_PRODUCTS: &str = "SELECT sku FROM stanchion_catalog.variants WHERE product_id = ANY ((SELECT $1::uuid[])::uuid[]) AND version >= 0";
 
 /// Everything that the catalog contributes to a product's page.
@@ -40,7 +42,8 @@ pub struct Breadcrumb {
     pub names: BTreeMap<String, String>,
 }
 
-/// A product and the parts of its page that have been read with it. Pass it to [`Catalog::complete_page`].
+/// A product and the parts of its page that have been read with it. Pass it to
+/// [`Catalog::complete_page`].
 #[derive(Debug)]
 pub struct PartialPage {
     product: Product,
@@ -59,7 +62,8 @@ impl From<Product> for PartialPage {
 }
 
 impl Catalog {
-    /// Reads a page for each id, and the rows of the caller's statement `also`, in one round trip. A missing product has `None`.
+    /// Reads a page for each id, and the rows of the caller's statement `also`, in one round trip.
+    /// A missing product has `None`.
     pub async fn pages_with<T>(
         &self,
         postgres: &Postgres,
@@ -107,8 +111,9 @@ impl Catalog {
         Ok((pages.collect(), responses.all(also)?))
     }
 
-    /// Reads the missing parts of a page. After [`Catalog::pages_with`], this needs a query only if the main category has changed during
-    /// the pipeline, if its products have thousands of previous prices, or for a sale in a shop with markets.
+    /// Reads the missing parts of a page. After [`Catalog::pages_with`], this needs a query only if
+    /// the main category has changed during the pipeline, if its products have thousands of
+    /// previous prices, or for a sale in a shop with markets.
     ///
     /// # Errors
     /// [`CatalogError::Unreadable`].

@@ -1,4 +1,5 @@
-//! Tests of query plans: no statement may read a whole table, on an empty catalog or on a large one.
+//! Tests of query plans: no statement may read a whole table, on an empty catalog or on a large
+//! one.
 
 use std::collections::HashMap;
 
@@ -244,7 +245,8 @@ fn every_statement_uses_an_index_on_sqlite() {
     assert!(!currency.contains("B-TREE"), "{currency}");
 }
 
-/// Closes the gaps between the parameters of a statement, because `PREPARE` cannot infer the type of an unused one.
+/// Closes the gaps between the parameters of a statement, because `PREPARE` cannot infer the type
+/// of an unused one.
 fn renumbered(sql: &str) -> String {
     let mut parts = sql.split('$');
     let mut text = parts.next().unwrap().to_owned();

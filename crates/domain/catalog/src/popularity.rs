@@ -1,6 +1,7 @@
 //! View counts by day, and the order of products by their popularity.
 //!
-//! Neither gives a product a new version or appends to the change feed. Days are numbered from 1970.
+//! Neither gives a product a new version or appends to the change feed. Days are numbered
+//! from 1970.
 
 use std::collections::HashMap;
 
@@ -77,7 +78,8 @@ async fn count_views(store: &Store, day: i64, views: &[View]) -> Result<Vec<bool
 }
 
 impl Catalog {
-    /// Counts a view of a product, and returns after the commit. Concurrent calls share a transaction. The product gets no new version.
+    /// Counts a view of a product, and returns after the commit. Concurrent calls share a
+    /// transaction. The product gets no new version.
     ///
     /// # Errors
     /// [`CatalogError::NotFound`] if the viewer sees no such product, or [`CatalogError::Store`].
@@ -92,8 +94,8 @@ impl Catalog {
         }
     }
 
-    /// Recalculates the popularity of all products from their views of the last 30 days, and deletes older counts. Returns the number of
-    /// products whose popularity has changed.
+    /// Recalculates the popularity of all products from their views of the last 30 days, and
+    /// deletes older counts. Returns the number of products whose popularity has changed.
     pub async fn update_popularity(&self) -> Result<u64, CatalogError> {
         let since = day(self.store.clock().now()) - DAYS + 1;
         let mut after = Uuid::nil();
@@ -117,12 +119,14 @@ impl Catalog {
         query.read(&self.store, read_number).await
     }
 
-    /// Adds views to the counts of a day. Returns for each view whether it was counted; otherwise the viewer sees no such product.
+    /// Adds views to the counts of a day. Returns for each view whether it was counted; otherwise
+    /// the viewer sees no such product.
     pub async fn count_views(&self, day: i64, views: &[View]) -> Result<Vec<bool>, StoreError> {
         count_views(&self.store, day, views).await
     }
 
-    /// Lists up to `limit` products with counts by id, after the id `after`, with their number of views since the day `since`.
+    /// Lists up to `limit` products with counts by id, after the id `after`, with their number of
+    /// views since the day `since`.
     pub async fn recent_views(
         &self,
         since: i64,
@@ -134,8 +138,9 @@ impl Catalog {
         query.read(&self.store, read_number).await
     }
 
-    /// Sets the popularity of products, and deletes their counts before the day `since`. Returns the number of products that had another
-    /// popularity. Products that another client has locked are skipped and keep their counts.
+    /// Sets the popularity of products, and deletes their counts before the day `since`. Returns
+    /// the number of products that had another popularity. Products that another client has locked
+    /// are skipped and keep their counts.
     pub async fn set_popularity(
         &self,
         since: i64,

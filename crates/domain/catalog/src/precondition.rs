@@ -1,8 +1,9 @@
 //! What a caller must have read to change something.
 //!
-//! A product has one sequence of revisions, and each of its parts remembers the revision that last edited it. A merchant who has read
-//! version 7 may overwrite the description, which was last edited in version 3, even if an ERP has changed a price in version 8. She may
-//! not overwrite that price, and she may not delete the product, because she has not seen everything.
+//! A product has one sequence of revisions, and each of its parts remembers the revision that last
+//! edited it. A merchant who has read version 7 may overwrite the description, which was last
+//! edited in version 3, even if an ERP has changed a price in version 8. She may not overwrite that
+//! price, and she may not delete the product, because she has not seen everything.
 
 use crate::{CatalogError, Product, Revision};
 
@@ -19,7 +20,8 @@ pub enum Precondition {
 }
 
 impl Precondition {
-    /// Checks that the caller knows the last edit of one part of a product: its own fields, or a variant.
+    /// Checks that the caller knows the last edit of one part of a product: its own fields, or a
+    /// variant.
     ///
     /// # Errors
     /// [`CatalogError::Changed`].
@@ -61,7 +63,8 @@ impl Precondition {
     }
 }
 
-/// Compares the version of a market or a locale with the one that the caller has read. `None` stands for one that does not exist.
+/// Compares the version of a market or a locale with the one that the caller has read. `None`
+/// stands for one that does not exist.
 pub(crate) fn check_version(
     kind: &'static str,
     read: Option<i64>,

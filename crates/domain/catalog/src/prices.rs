@@ -1,8 +1,10 @@
 //! The shop's currency, and the passing of sale dates.
 //!
-//! The price that is paid is a column. The database generates it from the regular price and the sale, as of the row's last write, together
-//! with the time at which it will change. When that time has come, one server touches the variant and announces its product like any other
-//! change. Nothing is scheduled in memory, so a boundary that passes during downtime, or after a backup was taken, is not missed.
+//! The price that is paid is a column. The database generates it from the regular price and the
+//! sale, as of the row's last write, together with the time at which it will change. When that time
+//! has come, one server touches the variant and announces its product like any other change.
+//! Nothing is scheduled in memory, so a boundary that passes during downtime, or after a backup was
+//! taken, is not missed.
 //!
 //! Sales in markets are JSON, so the server computes their next date, `markets_change_at`.
 
@@ -56,7 +58,8 @@ pub(crate) static SCHEDULE_MARKETS: Statement = statement(
 const NOW: &str = "SELECT now() AS read_at";
 
 impl Catalog {
-    /// Reads the ISO 4217 code of the shop's currency; `None` until it is set, which the first product can do.
+    /// Reads the ISO 4217 code of the shop's currency; `None` until it is set, which the first
+    /// product can do.
     pub async fn currency(&self) -> Result<Option<String>, CatalogError> {
         let query = CURRENCY.query();
         Ok(query.read(&self.store, read_currency).await?.pop())
@@ -65,11 +68,13 @@ impl Catalog {
     /// Sets the shop's currency.
     ///
     /// # Errors
-    /// [`CatalogError::Invalid`] for an unknown code, or [`CatalogError::CurrencyInUse`] if products or markets depend on another.
+    /// [`CatalogError::Invalid`] for an unknown code, or [`CatalogError::CurrencyInUse`] if
+    /// products or markets depend on another.
     pub async fn set_currency(&self, code: &str) -> Result<(), CatalogError> {
         currency::check_known(code)?;
         let mut tx = self.store.begin().await?;
-        // This waits for the transactions that create products or markets, because they lock the row.
+        // This waits for the transactions that create products or markets, because they lock the
+        // row.
         let lock = Query::new("shop_lock", LOCK_SHOP);
         let current = lock.run_in(&mut tx, read_currency).await?.pop();
         if let Some(currency) = current.filter(|currency| currency != code)
@@ -86,10 +91,12 @@ impl Catalog {
         }
     }
 
-    /// Updates the prices of up to 1,000 products in which a sale has started or ended, and returns the number of those products.
+    /// Updates the prices of up to 1,000 products in which a sale has started or ended, and returns
+    /// the number of those products.
     ///
-    /// Each gets one new revision and one entry in the change feed, even if several servers call this at once. That is not an edit, so the
-    /// preconditions of editors stay valid. A product that another client has locked is left for a later call.
+    /// Each gets one new revision and one entry in the change feed, even if several servers call
+    /// this at once. That is not an edit, so the preconditions of editors stay valid. A product
+    /// that another client has locked is left for a later call.
     pub async fn apply_sale_dates(&self) -> Result<usize, CatalogError> {
         // Usually nothing is due, and a read does not compete with writers.
         let due = ANY_DUE.query();
@@ -112,13 +119,15 @@ impl Catalog {
         Ok(revisions.len())
     }
 
-    /// Sets the `price` of variants by the database's clock, so that it is exact even if [`Catalog::apply_sale_dates`] is late. It needs
-    /// no query unless a sale has yet to start or end.
+    /// Sets the `price` of variants by the database's clock, so that it is exact even if
+    /// [`Catalog::apply_sale_dates`] is late. It needs no query unless a sale has yet to start or
+    /// end.
     pub fn update_prices<'a>(
         &'a self,
         variants: impl Iterator<Item = &'a mut Variant>,
     ) -> BoxFuture<'a, Result<(), CatalogError>> {
-        // The future does not contain the iterator, whose closures would keep the caller's future from being `Send`.
+        // The future does not contain the iterator, whose closures would keep the caller's future
+        // from being `Send`.
         let changing = variants.filter(|variant| variant.awaits_sale_date());
         Box::pin(self.set_exact_prices(changing.collect()))
     }
@@ -153,7 +162,8 @@ struct Repriced {
 
 impl Repriced {
     fn read(row: &Row<'_>) -> Result<Self, StoreError> {
-        // Damaged entries must not hold up other prices. The write that repairs them sets the date again.
+        // Damaged entries must not hold up other prices. The write that repairs them sets the date
+        // again.
         let markets = serde_json::from_str(&row.lossy_text("markets")?).unwrap_or_default();
         let now = row.time("repriced_at")?;
         let next = next_sale_date(&markets, now);
@@ -166,7 +176,8 @@ impl Repriced {
     }
 }
 
-/// Moves `markets_change_at` to the next date. Sales that start together mostly end together, so this needs few statements.
+/// Moves `markets_change_at` to the next date. Sales that start together mostly end together, so
+/// this needs few statements.
 async fn schedule_markets(tx: &mut Tx, variants: &[Repriced]) -> Result<(), StoreError> {
     let mut groups: BTreeMap<Option<Duration>, Vec<Uuid>> = BTreeMap::new();
     for variant in variants.iter().filter(|variant| variant.is_outdated) {

@@ -1,9 +1,11 @@
-//! Absolute URLs of images and their renditions. The database stores relative ones, so that a new base URL reaches existing images.
+//! Absolute URLs of images and their renditions. The database stores relative ones, so that a new
+//! base URL reaches existing images.
 
 use crate::{Catalog, Image, Product};
 
 impl Catalog {
-    /// Puts `base`, for example `https://cdn.example.com`, in front of the URLs of images in the products that this catalog returns.
+    /// Puts `base`, for example `https://cdn.example.com`, in front of the URLs of images in the
+    /// products that this catalog returns.
     #[must_use]
     pub fn with_public_url(mut self, base: &str) -> Self {
         self.public_url = base.trim_end_matches('/').into();

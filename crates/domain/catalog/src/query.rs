@@ -14,7 +14,8 @@ use crate::{Catalog, CatalogError};
 pub const MAX_LIMIT: u32 = 200;
 /// Size after which a page of variants ends, in bytes of JSON. A page contains at least one item.
 pub const MAX_PAGE_BYTES: usize = 1_000_000;
-/// The same for a page of products. It counts whole products, of which a list usually shows only a small part.
+/// The same for a page of products. It counts whole products, of which a list usually shows only a
+/// small part.
 pub const MAX_LIST_BYTES: usize = 8_000_000;
 /// Default number of items on a page.
 pub const DEFAULT_LIMIT: u32 = 50;
@@ -49,7 +50,8 @@ impl Sort {
     ];
 }
 
-/// Filters, sort order and page of a list of products. The values of one filter are alternatives, and an empty filter accepts everything.
+/// Filters, sort order and page of a list of products. The values of one filter are alternatives,
+/// and an empty filter accepts everything.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ListQuery {
     /// At most 200 ids.
@@ -58,11 +60,13 @@ pub struct ListQuery {
     pub slugs: Vec<String>,
     /// At most 200 SKUs, each of which matches the product of its variant.
     pub skus: Vec<String>,
-    /// Keys or slugs of at most 20 categories. Each matches the products that have it or one of its descendants among their categories.
+    /// Keys or slugs of at most 20 categories. Each matches the products that have it or one of its
+    /// descendants among their categories.
     pub categories: Vec<String>,
     /// Accepted statuses.
     pub statuses: Vec<Status>,
-    /// Whether only [public](crate::Product::is_public) products are listed. A SKU then matches only if its variant is enabled.
+    /// Whether only [public](crate::Product::is_public) products are listed. A SKU then matches
+    /// only if its variant is enabled.
     pub public_only: bool,
     /// Sort order. The default is the newest products first.
     pub sort: Option<Sort>,
@@ -72,7 +76,8 @@ pub struct ListQuery {
     pub cursor: Option<String>,
 }
 
-/// Filters and page of a list of variants. The values of one filter are alternatives, and an empty filter accepts everything.
+/// Filters and page of a list of variants. The values of one filter are alternatives, and an empty
+/// filter accepts everything.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct VariantQuery {
     /// At most 200 SKUs.
@@ -112,7 +117,8 @@ impl Catalog {
     }
 }
 
-/// Hashes everything that selects and orders the items of a list. A cursor is valid only for the same hash.
+/// Hashes everything that selects and orders the items of a list. A cursor is valid only for the
+/// same hash.
 pub(crate) fn fingerprint(filters: &impl Serialize) -> [u8; 16] {
     let mut fingerprint = [0; 16];
     fingerprint.copy_from_slice(&blake3::hash(json(filters).as_bytes()).as_bytes()[..16]);
@@ -144,7 +150,8 @@ pub(crate) fn check_limit(limit: Option<u32>) -> Result<u32, CatalogError> {
 
 /// Returns the key for sorting by name, without case and accents.
 ///
-/// It must not change: servers of all releases compute it for cursors, and compare it with stored keys.
+/// It must not change: servers of all releases compute it for cursors, and compare it with stored
+/// keys.
 pub fn sort_key(name: &str) -> String {
     if name.is_ascii() {
         return name[..name.len().min(MAX_SORT_KEY)].to_ascii_lowercase();

@@ -1,7 +1,8 @@
 //! Finds the sales that raise a price.
 //!
-//! A variant has one sale in the shop, and one in each market. Scheduling next month's sale therefore ends the one that is running, and
-//! shoppers pay the regular price until then. A market's own sale also replaces a larger discount that it got from the shop.
+//! A variant has one sale in the shop, and one in each market. Scheduling next month's sale
+//! therefore ends the one that is running, and shoppers pay the regular price until then. A
+//! market's own sale also replaces a larger discount that it got from the shop.
 
 use serde::Serialize;
 use stanchion_kernel::Timestamp;
@@ -27,8 +28,8 @@ pub struct RaisedPrice {
 }
 
 impl VariantWrite {
-    /// Returns the first price that a new or changed sale raises `now`: the shop's own, or else a market's. Removing a sale does not
-    /// count, because its author expects a higher price.
+    /// Returns the first price that a new or changed sale raises `now`: the shop's own, or else a
+    /// market's. Removing a sale does not count, because its author expects a higher price.
     pub fn raised_price(
         &self,
         markets: &Markets,

@@ -1,4 +1,5 @@
-//! Reads of whole products. Each product comes from one state of the database, with all its variants and images.
+//! Reads of whole products. Each product comes from one state of the database, with all its
+//! variants and images.
 
 use std::collections::HashMap;
 
@@ -64,19 +65,21 @@ impl Catalog {
         Ok(found.into_iter().flatten().collect())
     }
 
-    /// Reads the products of a page in the order of `ids`; `None` for one that does not exist or is unreadable. Like a list, it ends
-    /// early after [`MAX_LIST_BYTES`].
+    /// Reads the products of a page in the order of `ids`; `None` for one that does not exist or is
+    /// unreadable. Like a list, it ends early after [`MAX_LIST_BYTES`].
     pub async fn page_of(&self, ids: &[Uuid]) -> Result<Vec<Option<Product>>, CatalogError> {
         self.readable("product_page", ids, MAX_LIST_BYTES).await
     }
 
-    /// Like [`Catalog::product`], but also returns a product with [unreadable fields](Product::unreadable), so that a write can repair it.
+    /// Like [`Catalog::product`], but also returns a product with
+    /// [unreadable fields](Product::unreadable), so that a write can repair it.
     pub async fn stored_product(&self, id: Uuid) -> Result<Option<Product>, CatalogError> {
         let product = self.reads.products.read(vec![id]).await?.pop().flatten();
         Ok(product.map(|product| self.published(product)))
     }
 
-    /// Reads products in the order of `ids`, including unreadable ones; `None` for one that does not exist.
+    /// Reads products in the order of `ids`, including unreadable ones; `None` for one that does
+    /// not exist.
     ///
     /// The list ends early, after the product with which it reaches `max_bytes` of JSON.
     pub async fn stored_products(
@@ -99,7 +102,8 @@ impl Catalog {
         Ok(found.into_iter().map(publish).collect())
     }
 
-    /// Reads a product, even an unreadable one, and prevents changes of it, its variants and its images until the transaction ends.
+    /// Reads a product, even an unreadable one, and prevents changes of it, its variants and its
+    /// images until the transaction ends.
     ///
     /// # Errors
     /// [`CatalogError::NotFound`].
@@ -112,7 +116,8 @@ impl Catalog {
                 sqlite.timed("product_lock", read).await?
             }
             Backend::Postgres(postgres) => {
-                // The read is a statement of its own, so that it sees the variants that the previous holder has written.
+                // The read is a statement of its own, so that it sees the variants that the
+                // previous holder has written.
                 let lock = LOCK.query().bind(id);
                 lock.run_in(tx, |_| Ok(())).await?;
                 let ids = [id];
@@ -139,7 +144,8 @@ impl Catalog {
     }
 }
 
-/// Reads whether each of these products is public. Those that do not exist or are deleted are missing.
+/// Reads whether each of these products is public. Those that do not exist or are deleted are
+/// missing.
 pub(crate) async fn visibility(
     store: &Store,
     ids: &[Uuid],
@@ -152,7 +158,8 @@ pub(crate) async fn visibility(
     Ok(found.await?.into_iter().collect())
 }
 
-/// Like [`Catalog::stored_products`], with the stored URLs of images. Its duration is recorded under `name`.
+/// Like [`Catalog::stored_products`], with the stored URLs of images. Its duration is recorded
+/// under `name`.
 pub(crate) async fn read(
     store: &Store,
     name: &'static str,
@@ -185,7 +192,8 @@ pub(crate) async fn read(
     }
 }
 
-/// PostgreSQL sends all rows of a statement even if the client stops reading. So each chunk has only as many products as are likely to fit.
+/// PostgreSQL sends all rows of a statement even if the client stops reading. So each chunk has
+/// only as many products as are likely to fit.
 async fn in_chunks(
     connection: &mut dyn Executor,
     ids: &[Uuid],
@@ -308,7 +316,8 @@ pub(crate) fn one_on_sqlite(
     connection: &Connection,
     id: Uuid,
 ) -> Result<Option<Product>, StoreError> {
-    // The variants are read while the product's statement is still running, so that both share its implicit transaction.
+    // The variants are read while the product's statement is still running, so that both share its
+    // implicit transaction.
     let mut found = PRODUCT_SQLITE.rows(connection, [id], |row| {
         let mut product = read_product(row, id)?;
         VARIANTS_SQLITE.rows(connection, [id], |row| add_variant(&mut product, row))?;

@@ -11,7 +11,8 @@ use crate::sql::{json, statement};
 
 /// Time for which a deleted product can be restored.
 pub(crate) const RESTORABLE: Duration = Duration::from_hours(30 * 24);
-/// Time for which it keeps its row and its images. The margin lets a restore finish that began at the last moment.
+/// Time for which it keeps its row and its images. The margin lets a restore finish that began at
+/// the last moment.
 pub(crate) const RETENTION: Duration = RESTORABLE.saturating_add(Duration::from_mins(10));
 
 const NAME: &str = "product_prune";
@@ -31,8 +32,8 @@ pub(crate) static VIEWS: Statement = statement(
 );
 
 impl Catalog {
-    /// Turns the images of up to `limit` products that can no longer be restored into [orphans](Catalog::orphaned_images). Returns the
-    /// number of images.
+    /// Turns the images of up to `limit` products that can no longer be restored into
+    /// [orphans](Catalog::orphaned_images). Returns the number of images.
     pub async fn orphan_expired_images(&self, limit: u32) -> Result<usize, StoreError> {
         let images = IMAGES
             .query()
@@ -54,10 +55,11 @@ impl Catalog {
         Ok(rows)
     }
 
-    /// Removes up to `limit` products that were deleted more than 30 days ago, and returns their number. Their previous prices and their
-    /// history remain.
+    /// Removes up to `limit` products that were deleted more than 30 days ago, and returns their
+    /// number. Their previous prices and their history remain.
     ///
-    /// The change feed gets no entry, because it has already reported the deletion. Several servers can call this at the same time.
+    /// The change feed gets no entry, because it has already reported the deletion. Several servers
+    /// can call this at the same time.
     pub async fn prune_deleted(&self, limit: u32) -> Result<usize, StoreError> {
         let mut tx = self.store.begin().await?;
         let products = PRODUCTS

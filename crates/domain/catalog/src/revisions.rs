@@ -1,5 +1,5 @@
-//! Revisions that write no fields: the deletion of a product, and a change of its images, of the price that is paid, or of
-//! a quantity that is saved with it.
+//! Revisions that write no fields: the deletion of a product, and a change of its images, of the
+//! price that is paid, or of a quantity that is saved with it.
 
 use stanchion_kernel::Uuid;
 use stanchion_store::feed::{Change, Kind, append};
@@ -32,10 +32,12 @@ static ORPHAN_IMAGES: Statement = statement(
 );
 
 impl Catalog {
-    /// Deletes a product that the transaction has [locked](Catalog::lock_product). Its slug and its SKUs can be used again.
+    /// Deletes a product that the transaction has [locked](Catalog::lock_product). Its slug and its
+    /// SKUs can be used again.
     ///
-    /// If an action records the deletion, the product keeps its ready images for as long as it can be restored. The records of other images
-    /// remain as orphans, so that their files can be deleted first.
+    /// If an action records the deletion, the product keeps its ready images for as long as it can
+    /// be restored. The records of other images remain as orphans, so that their files can be
+    /// deleted first.
     pub async fn delete(&self, tx: &mut Tx, product: &Product) -> Result<(), CatalogError> {
         let ids = json(&[product.id]);
         let touch = TOUCH.query_with(&["delete"]).bind(ids.clone());
@@ -66,13 +68,16 @@ impl Catalog {
         Ok(append(tx, changes).await?)
     }
 
-    /// Notes that a save changes the quantities of these variants at these locations. `product` is locked, and has the save's new revision.
+    /// Notes that a save changes the quantities of these variants at these locations. `product` is
+    /// locked, and has the save's new revision.
     ///
-    /// A save sets 0 tents to 8, all of them ship, and its request is repeated. The stock is as expected again, so only the revision that
-    /// the caller has read can tell the repetition from a new delivery.
+    /// A save sets 0 tents to 8, all of them ship, and its request is repeated. The stock is as
+    /// expected again, so only the revision that the caller has read can tell the repetition from a
+    /// new delivery.
     ///
     /// # Errors
-    /// [`CatalogError::Changed`] if one of the quantities was saved after the caller's read. Roll back then.
+    /// [`CatalogError::Changed`] if one of the quantities was saved after the caller's read. Roll
+    /// back then.
     pub async fn note_saved_quantities(
         &self,
         tx: &mut Tx,

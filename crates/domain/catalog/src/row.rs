@@ -1,7 +1,7 @@
 //! Products and variants as database rows.
 //!
-//! Statements have placeholders for the lists of columns. So a new field needs a migration, an entry in its list and a line in its `read_`
-//! function, but no change of a statement.
+//! Statements have placeholders for the lists of columns. So a new field needs a migration, an
+//! entry in its list and a line in its `read_` function, but no change of a statement.
 
 use std::borrow::Cow;
 use std::collections::HashSet;
@@ -33,7 +33,8 @@ pub(crate) enum Column<T> {
 type OfProduct = Column<ProductFields>;
 type OfVariant = Column<VariantFields>;
 
-/// The columns for the fields of a product. The slug is not among them, because the write may have to choose it.
+/// The columns for the fields of a product. The slug is not among them, because the write may have
+/// to choose it.
 pub(crate) const PRODUCT_COLUMNS: &[OfProduct] = &[
     OfProduct::Text("name", |new| Some(&new.name)),
     OfProduct::Text("description", |new| Some(&new.description)),
@@ -96,7 +97,8 @@ const VARIANT_PARAMETERS: usize = 6;
 const IMAGE_FIELDS: &str = "'state', i.state, 'position', i.position, 'alt', i.alt, 'media_type', i.media_type, 'width', i.width, \
     'height', i.height";
 
-/// Reads a product without its variants. A value that cannot be read gets a placeholder and an entry in [`Product::unreadable`].
+/// Reads a product without its variants. A value that cannot be read gets a placeholder and an
+/// entry in [`Product::unreadable`].
 pub(crate) fn read_product(row: &Row<'_>, id: Uuid) -> Result<Product, StoreError> {
     let mut reader = Reader::new(row);
     Ok(Product {
@@ -188,7 +190,8 @@ pub(crate) fn finish(product: &mut Product) {
     }
 }
 
-/// Reads a row of `variants/find.sql`. An unreadable image is left out, because a variant can be sold without it.
+/// Reads a row of `variants/find.sql`. An unreadable image is left out, because a variant can be
+/// sold without it.
 pub(crate) fn read_found_variant(row: &Row<'_>) -> Result<FoundVariant, StoreError> {
     let mut reader = Reader::new(row);
     let mut variant = read_variant(&mut reader)?;
@@ -229,7 +232,8 @@ pub(crate) fn read_breadcrumb(row: &Row<'_>) -> Result<Breadcrumb, StoreError> {
     })
 }
 
-/// Reads a category. Bytes that are not UTF-8 are replaced, because products and the search need the whole tree.
+/// Reads a category. Bytes that are not UTF-8 are replaced, because products and the search need
+/// the whole tree.
 pub(crate) fn read_category(row: &Row<'_>) -> Result<Category, StoreError> {
     let mut reader = Reader::new(row);
     let category = Category {
@@ -337,7 +341,8 @@ impl<'a> Reader<'a> {
         }))
     }
 
-    /// Reads a variant's entries. No constraint keeps a negative price out of JSON, so such a price counts as unreadable.
+    /// Reads a variant's entries. No constraint keeps a negative price out of JSON, so such a price
+    /// counts as unreadable.
     fn markets(&mut self) -> Result<MarketEntries, StoreError> {
         let mut entries: MarketEntries = self.json("markets")?;
         if entries
@@ -392,8 +397,8 @@ fn unless_empty<T: Serialize + Default + PartialEq>(value: &T) -> Option<String>
 
 /// Returns each placeholder with its text.
 ///
-/// Reads select `{product}` from the table `p`, `{variant}` from `v`, and `{image}` from `i`. Writes have `{product.columns}` and the other
-/// lists of [`for_writes`].
+/// Reads select `{product}` from the table `p`, `{variant}` from `v`, and `{image}` from `i`.
+/// Writes have `{product.columns}` and the other lists of [`for_writes`].
 pub(crate) fn placeholders(dialect: Dialect) -> Vec<(&'static str, String)> {
     let (image, images) = match dialect {
         Dialect::Postgres => (
@@ -471,7 +476,8 @@ pub(crate) fn placeholders(dialect: Dialect) -> Vec<(&'static str, String)> {
     all
 }
 
-/// Lists the names of the columns, their parameters (arrays on PostgreSQL), and their values in the tables `new` and `excluded`.
+/// Lists the names of the columns, their parameters (arrays on PostgreSQL), and their values in the
+/// tables `new` and `excluded`.
 fn for_writes<T>(
     columns: &[Column<T>],
     earlier_parameters: usize,

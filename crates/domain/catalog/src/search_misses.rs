@@ -47,7 +47,8 @@ const RETENTION: Duration = Duration::from_hours(30 * 24);
 pub struct SearchMiss {
     /// The text, in lower case and with single spaces.
     pub q: String,
-    /// The words that the latest of these searches left out to find products; empty if it found none.
+    /// The words that the latest of these searches left out to find products; empty if it found
+    /// none.
     pub dropped_words: Vec<String>,
     /// Approximate number of searches.
     pub count: i64,
@@ -66,7 +67,8 @@ pub struct MissCount {
 }
 
 impl Catalog {
-    /// Adds to the counts of search texts, and deletes old and rare texts so that at most 2,000 remain in this language.
+    /// Adds to the counts of search texts, and deletes old and rare texts so that at most 2,000
+    /// remain in this language.
     pub async fn count_search_misses(
         &self,
         locale: Option<&LanguageTag>,
@@ -117,7 +119,8 @@ mod tests {
     use super::*;
     use crate::plans;
 
-    /// A join would be quadratic after a flood, because PostgreSQL chooses a nested loop for a table that it believes to be nearly empty.
+    /// A join would be quadratic after a flood, because PostgreSQL chooses a nested loop for a
+    /// table that it believes to be nearly empty.
     #[tokio::test]
     #[ignore = "needs PostgreSQL"]
     async fn pruning_selects_its_rows_only_once() {

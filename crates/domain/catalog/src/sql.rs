@@ -33,7 +33,8 @@ pub(crate) fn json(value: &(impl Serialize + ?Sized)) -> String {
     serde_json::to_string(value).expect("the catalog's maps have keys that JSON can express")
 }
 
-/// Returns the parameter for `{in texts …}`. PostgreSQL rejects the character NUL, so no row has a text that contains it.
+/// Returns the parameter for `{in texts …}`. PostgreSQL rejects the character NUL, so no row has a
+/// text that contains it.
 pub(crate) fn texts(values: &[impl AsRef<str>]) -> String {
     let values = values.iter().map(AsRef::<str>::as_ref);
     let storable: Vec<&str> = values.filter(|text| !text.contains('\0')).collect();

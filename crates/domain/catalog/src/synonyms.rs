@@ -1,4 +1,5 @@
-//! The stored synonyms of the search. Those of a language are one document with one version, because every server needs all of them.
+//! The stored synonyms of the search. Those of a language are one document with one version,
+//! because every server needs all of them.
 
 use stanchion_store::StoreError;
 use stanchion_store::feed::{self, Change, Kind};
@@ -43,7 +44,8 @@ impl Catalog {
         Ok(rows.pop().unwrap_or_default())
     }
 
-    /// Replaces all synonyms of a language, announces that in the change feed, and returns their new version.
+    /// Replaces all synonyms of a language, announces that in the change feed, and returns their
+    /// new version.
     ///
     /// # Errors
     /// [`CatalogError::SynonymsChanged`] unless they are at `required_version`.

@@ -1,10 +1,13 @@
 //! Keeps an author who may not change the stock from lifting its limit.
 //!
-//! A cart can take any quantity of an untracked variant, so turning off `track_stock` does as much as a made-up delivery.
+//! A cart can take any quantity of an untracked variant, so turning off `track_stock` does as much
+//! as a made-up delivery.
 //!
-//! A write itself shows whether it turns tracking off, so [`Catalog::prepare`] refuses that. But it could also reuse the SKU of a variant that
-//! an earlier write has deleted or renamed, or leave a bundle with only untracked components. That depends on other products and on the
-//! stock's ledger, so whoever stores the write must look up the [`SkuFacts`] and call [`Write::check_keeps_limits`].
+//! A write itself shows whether it turns tracking off, so [`Catalog::prepare`] refuses that. But it
+//! could also reuse the SKU of a variant that an earlier write has deleted or renamed, or leave a
+//! bundle with only untracked components. That depends on other products and on the stock's ledger,
+//! so whoever stores the write must look up the [`SkuFacts`] and call
+//! [`Write::check_keeps_limits`].
 
 use std::collections::{HashMap, HashSet};
 
@@ -40,7 +43,8 @@ impl Limit {
         }
     }
 
-    /// Whether a variant with this limit loses it by getting the `new` one. The components of a new bundle could be untracked.
+    /// Whether a variant with this limit loses it by getting the `new` one. The components of a new
+    /// bundle could be untracked.
     fn is_lifted_by(self, new: Self) -> bool {
         matches!(
             (self, new),
@@ -62,8 +66,8 @@ impl Catalog {
 }
 
 impl Write {
-    /// Checks that no variant stops being tracked, and no SKU by passing to another variant. It also makes the write subject to
-    /// [`Write::check_keeps_limits`].
+    /// Checks that no variant stops being tracked, and no SKU by passing to another variant. It
+    /// also makes the write subject to [`Write::check_keeps_limits`].
     pub(crate) fn keep_tracking(&mut self) -> Result<(), CatalogError> {
         self.keeps_tracking = true;
         let by_sku = self.previous_variants();
@@ -77,7 +81,8 @@ impl Write {
         Ok(())
     }
 
-    /// Lists the SKUs whose facts [`Write::check_keeps_limits`] needs. There are none if the write cannot fail that check.
+    /// Lists the SKUs whose facts [`Write::check_keeps_limits`] needs. There are none if the write
+    /// cannot fail that check.
     pub fn skus_to_look_up(&self) -> Vec<&str> {
         if self.possibly_unlimited().next().is_none() {
             return Vec::new();
@@ -93,8 +98,9 @@ impl Write {
         skus
     }
 
-    /// Checks that no bundle loses its last tracked component, and that no SKU that has had units comes back without a limit. The facts can
-    /// be from before or after this write, but its stock must not have moved yet.
+    /// Checks that no bundle loses its last tracked component, and that no SKU that has had units
+    /// comes back without a limit. The facts can be from before or after this write, but its stock
+    /// must not have moved yet.
     ///
     /// # Errors
     /// [`CatalogError::StopsTracking`].
@@ -114,7 +120,8 @@ impl Write {
         Ok(())
     }
 
-    /// Lists the untracked variants and the bundles that get a SKU or other components, if the author must keep tracking.
+    /// Lists the untracked variants and the bundles that get a SKU or other components, if the
+    /// author must keep tracking.
     pub(crate) fn possibly_unlimited(&self) -> impl Iterator<Item = &VariantWrite> {
         self.variants.iter().filter(|variant| {
             self.keeps_tracking
@@ -140,7 +147,8 @@ impl Write {
 }
 
 impl SkuFacts {
-    /// Whether any stock limits the sales of a variant. `own` has the variants of the same write, which take precedence over the facts.
+    /// Whether any stock limits the sales of a variant. `own` has the variants of the same write,
+    /// which take precedence over the facts.
     fn limits(&self, variant: &VariantFields, own: &BySku<'_>) -> bool {
         match Limit::of(variant) {
             Limit::OwnStock => true,

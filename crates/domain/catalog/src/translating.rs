@@ -1,7 +1,8 @@
 //! The catalog as translators see it: one row for each text.
 //!
-//! A file can be away at an agency for weeks, while prices and other texts change. So a row does not depend on its product's version, but
-//! has a version of its own, which describes only the two texts that the translator has seen.
+//! A file can be away at an agency for weeks, while prices and other texts change. So a row does
+//! not depend on its product's version, but has a version of its own, which describes only the two
+//! texts that the translator has seen.
 
 mod entry;
 mod labels;
@@ -63,7 +64,8 @@ pub struct TranslationRow {
     /// What the text belongs to.
     #[serde(rename = "type")]
     pub kind: RowType,
-    /// A product's id or a category's key. For a label, it is a name such as `Color`, or a name and a value such as `Color:Red`.
+    /// A product's id or a category's key. For a label, it is a name such as `Color`, or a name and
+    /// a value such as `Color:Red`.
     pub id: String,
     /// `name`, `description`, `description_html`, `seo_title`, `seo_description` or `label`.
     pub field: &'static str,
@@ -130,7 +132,8 @@ fn hash(text: &str) -> String {
     blake3::hash(text.as_bytes()).to_hex()[..Version::DIGITS].to_owned()
 }
 
-/// Returns a translation in the form of its row. In HTML, a plain description would otherwise lose its lines and anything like `<Oslo>`.
+/// Returns a translation in the form of its row. In HTML, a plain description would otherwise lose
+/// its lines and anything like `<Oslo>`.
 fn current_text(texts: &Texts, field: TextField, as_html: bool) -> Option<String> {
     match (field, &texts.description_html) {
         (TextField::Description, Some(markup)) if as_html => Some(markup.clone()),

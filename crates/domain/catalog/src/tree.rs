@@ -1,7 +1,8 @@
 //! Rules of the category tree, without I/O.
 //!
-//! Only one transaction at a time reads all categories into a [`Tree`], changes it and writes the changed rows. So concurrent
-//! changes cannot form a cycle, share a slug or exceed a bound together.
+//! Only one transaction at a time reads all categories into a [`Tree`], changes it and writes the
+//! changed rows. So concurrent changes cannot form a cycle, share a slug or exceed a bound
+//! together.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -24,9 +25,11 @@ pub const MAX_CATEGORIES: usize = 10_000;
 pub const MAX_CATEGORY_DEPTH: usize = 8;
 /// Largest number of featured products of a category.
 pub const MAX_FEATURED: usize = 500;
-/// Largest number of featured products of all categories together, which the list of categories contains.
+/// Largest number of featured products of all categories together, which the list of categories
+/// contains.
 const MAX_ALL_FEATURED: usize = 50_000;
-/// Largest size of the translations of all categories together, because the tree is always read as a whole.
+/// Largest size of the translations of all categories together, because the tree is always read as
+/// a whole.
 const MAX_ALL_TRANSLATED_BYTES: usize = 64 << 20;
 /// Largest length of a title for search engines, in characters.
 const MAX_SEO_TITLE: usize = 200;
@@ -50,7 +53,8 @@ pub(crate) struct Tree {
     pub(crate) changes: Vec<Change>,
 }
 
-/// Whether a category still has the values that [`Tree::add`] gives it, apart from the position, which depends on its siblings.
+/// Whether a category still has the values that [`Tree::add`] gives it, apart from the position,
+/// which depends on its siblings.
 pub(crate) fn is_automatic(category: &Category) -> bool {
     let mut alone = Tree::new(Vec::new(), category.created_at);
     let first = Category {
@@ -87,7 +91,8 @@ impl Tree {
         self.categories.get(key)
     }
 
-    /// Adds a category of a product with its ancestors, unless it exists. Each comes after its siblings in the menu.
+    /// Adds a category of a product with its ancestors, unless it exists. Each comes after its
+    /// siblings in the menu.
     pub(crate) fn add(&mut self, key: &str) -> Result<(), CatalogError> {
         if self.categories.contains_key(key) {
             return Ok(());
@@ -121,7 +126,8 @@ impl Tree {
         })
     }
 
-    /// Creates or changes a category. `translate` changes its translations once it has its new originals, and returns the invalid fields.
+    /// Creates or changes a category. `translate` changes its translations once it has its new
+    /// originals, and returns the invalid fields.
     pub(crate) fn put(
         &mut self,
         key: &str,
@@ -136,7 +142,8 @@ impl Tree {
             (None, CategoryEdit::Patch(_)) => return Err(CatalogError::NotFound),
         };
         let (CategoryEdit::Put(patch) | CategoryEdit::Patch(patch)) = edit;
-        // A rule is replaced as a whole. Merging it with the old lists would publish other products than its preview has shown.
+        // A rule is replaced as a whole. Merging it with the old lists would publish other products
+        // than its preview has shown.
         if patch.get("rule").is_some() {
             document["rule"] = Value::Null;
         }
@@ -293,7 +300,8 @@ impl Tree {
             && owner != new.key
             && let Some(previous) = self.categories.get_mut(&owner)
         {
-            // Clients do not see old slugs, so the previous owner needs no entry in the change feed.
+            // Clients do not see old slugs, so the previous owner needs no entry in the change
+            // feed.
             previous.old_slugs.retain(|slug| *slug != new.slug);
             self.changed.push(previous.clone());
         }
@@ -314,7 +322,8 @@ impl Tree {
         Ok(())
     }
 
-    /// Iterates over a category and its ancestors. It also ends in a cycle that someone has written to the database.
+    /// Iterates over a category and its ancestors. It also ends in a cycle that someone has written
+    /// to the database.
     pub(crate) fn lineage(&self, key: &str) -> impl Iterator<Item = &Category> {
         let parent = |child: &&Category| self.categories.get(child.parent.as_ref()?);
         std::iter::successors(self.categories.get(key), parent).take(MAX_CATEGORY_DEPTH)
@@ -357,8 +366,8 @@ fn old_slugs_after(category: &Category, new_slug: &str) -> Vec<String> {
     slugs.split_off(slugs.len().saturating_sub(MAX_OLD_SLUGS))
 }
 
-/// Splits a key into the key of its parent and its last part. A slash is part of the text at either end, next to a space or another
-/// slash, and between digits, as in `1/2 inch`.
+/// Splits a key into the key of its parent and its last part. A slash is part of the text at either
+/// end, next to a space or another slash, and between digits, as in `1/2 inch`.
 fn split(key: &str) -> (Option<&str>, &str) {
     let is_text = |c: char| c != '/' && !c.is_whitespace();
     let is_digit = |c: char| c.is_ascii_digit();
@@ -371,7 +380,8 @@ fn split(key: &str) -> (Option<&str>, &str) {
     split.map_or((None, key), |(parent, last)| (Some(parent), last))
 }
 
-/// Derives the start of a slug from a name or a key. It is empty if the text has no letters or digits.
+/// Derives the start of a slug from a name or a key. It is empty if the text has no letters or
+/// digits.
 pub(crate) fn slug_stem(text: &str) -> String {
     let start: String = slugify(text).chars().take(MAX_DERIVED_SLUG).collect();
     start.trim_end_matches('-').to_owned()

@@ -1,7 +1,9 @@
-//! Products whose rows contain values that the catalog cannot read, usually after a manual `UPDATE`.
+//! Products whose rows contain values that the catalog cannot read, usually after a manual
+//! `UPDATE`.
 //!
-//! Such a product is read with placeholders, whose fields are named in [`Product::unreadable`], so that one row never fails a
-//! query for many. Sales and writes can then use the rest of the row. [`Catalog`] keeps the product from readers, and remembers it.
+//! Such a product is read with placeholders, whose fields are named in [`Product::unreadable`], so
+//! that one row never fails a query for many. Sales and writes can then use the rest of the row.
+//! [`Catalog`] keeps the product from readers, and remembers it.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -31,7 +33,8 @@ pub struct Unreadable {
     pub id: Uuid,
     /// Its slug.
     pub slug: String,
-    /// The paths of [`Product::unreadable`]. Their values are left out, because they can be private.
+    /// The paths of [`Product::unreadable`]. Their values are left out, because they can be
+    /// private.
     pub fields: Vec<String>,
 }
 
@@ -133,7 +136,8 @@ impl Catalog {
     }
 }
 
-/// Like [`Catalog::find_unreadable`], for a SQLite file with the schema of this release that is not open as a store.
+/// Like [`Catalog::find_unreadable`], for a SQLite file with the schema of this release that is not
+/// open as a store.
 ///
 /// # Errors
 /// [`CatalogError::Store`] if the file cannot be read.

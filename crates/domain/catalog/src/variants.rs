@@ -1,4 +1,5 @@
-//! Reads of single variants, as carts, stock lists and ERPs need them. Their cost does not depend on the size of the product.
+//! Reads of single variants, as carts, stock lists and ERPs need them. Their cost does not depend
+//! on the size of the product.
 
 use std::collections::HashMap;
 
@@ -44,7 +45,8 @@ pub(crate) static PAGE: Statement = statement(
         ORDER BY v.sku LIMIT $4"
     ),
 );
-/// An expression has no index, so the few variants with these barcodes are not searched among all SKUs.
+/// An expression has no index, so the few variants with these barcodes are not searched among all
+/// SKUs.
 pub(crate) static PAGE_BY_BARCODE: Statement = statement(
     "variant_get",
     find!(
@@ -62,7 +64,8 @@ pub(crate) static PRODUCT_ID: Statement = statement(
     "variant_product",
     "SELECT id, product_id FROM stanchion_catalog.variants WHERE id {in ids $1}",
 );
-/// Finds the SKU at which the search for a page of public variants ends, so that a catalog of drafts is not read all at once.
+/// Finds the SKU at which the search for a page of public variants ends, so that a catalog of
+/// drafts is not read all at once.
 pub(crate) static SEARCH_END: Statement = statement(
     "variant_search_end",
     "SELECT sku FROM stanchion_catalog.variants WHERE sku > $1 ORDER BY sku LIMIT 1 OFFSET 2000",
@@ -73,9 +76,11 @@ pub(crate) static SEARCH_END: Statement = statement(
 pub struct PricedVariants {
     /// The variant of each SKU, as from [`Catalog::variants_by_sku`].
     pub variants: Vec<Option<FoundVariant>>,
-    /// Their prior prices; `None` if they have not been read, for example because there are thousands of previous prices.
+    /// Their prior prices; `None` if they have not been read, for example because there are
+    /// thousands of previous prices.
     pub prior: Option<PriorPrices>,
-    /// The requested market, from the same snapshot as the variants; `None` if it does not exist, or if no variant does.
+    /// The requested market, from the same snapshot as the variants; `None` if it does not exist,
+    /// or if no variant does.
     pub market: Option<Market>,
 }
 
@@ -111,7 +116,8 @@ impl Catalog {
         Ok(ids.pop().flatten())
     }
 
-    /// Reads the variant with each SKU, in the order of `skus`, even if it is [unreadable](FoundVariant::is_unreadable).
+    /// Reads the variant with each SKU, in the order of `skus`, even if it is
+    /// [unreadable](FoundVariant::is_unreadable).
     pub async fn variants_by_sku(
         &self,
         skus: &[&str],
@@ -124,8 +130,8 @@ impl Catalog {
         Ok(in_order(&self.find_variants(find).await?, skus))
     }
 
-    /// Reads variants with their exact prices, and optionally the market with this key. With `locale`, their products' names are
-    /// translated. It reads no prior prices.
+    /// Reads variants with their exact prices, and optionally the market with this key. With
+    /// `locale`, their products' names are translated. It reads no prior prices.
     pub async fn priced_variants(
         &self,
         skus: &[&str],
@@ -150,8 +156,8 @@ impl Catalog {
         })
     }
 
-    /// Like [`Catalog::priced_variants`] with the rows of the caller's statement `also`, in one round trip. `details` adds the images and
-    /// the prior prices.
+    /// Like [`Catalog::priced_variants`] with the rows of the caller's statement `also`, in one
+    /// round trip. `details` adds the images and the prior prices.
     pub async fn priced_variants_with<T>(
         &self,
         postgres: &Postgres,
@@ -199,8 +205,9 @@ impl Catalog {
         Ok((priced, responses.all(also)?))
     }
 
-    /// Lists a page of variants by SKU, with their images. It ends early after [`MAX_PAGE_BYTES`]. Unreadable variants are left out, and
-    /// a public list passes over a limited number of hidden ones, so even an empty page can have a successor.
+    /// Lists a page of variants by SKU, with their images. It ends early after [`MAX_PAGE_BYTES`].
+    /// Unreadable variants are left out, and a public list passes over a limited number of hidden
+    /// ones, so even an empty page can have a successor.
     ///
     /// # Errors
     /// [`CatalogError::InvalidQuery`] or [`CatalogError::InvalidCursor`].
@@ -238,7 +245,8 @@ impl Catalog {
             .bind(i64::from(limit + 2))
             .bind(end.clone());
         let mut items = self.find_variants(find).await?;
-        // A SKU that is not UTF-8 can sort after its own replacement, and would then start every further page.
+        // A SKU that is not UTF-8 can sort after its own replacement, and would then start every
+        // further page.
         items.retain(|found| Some(&found.variant.fields.sku) != after.as_ref());
         let mut bytes = 0;
         let fitting = items.iter().take(limit as usize).take_while(|found| {
@@ -256,17 +264,19 @@ impl Catalog {
         Ok(Page { items, next_cursor })
     }
 
-    /// Reads the status that decides whether each SKU can be sold, in the order of `skus`; `None` if there is no such variant. Concurrent
-    /// calls share a query.
+    /// Reads the status that decides whether each SKU can be sold, in the order of `skus`; `None`
+    /// if there is no such variant. Concurrent calls share a query.
     ///
-    /// A disabled variant of an active product counts as a draft, and a bundle counts as archived while one of its components is.
+    /// A disabled variant of an active product counts as a draft, and a bundle counts as archived
+    /// while one of its components is.
     pub async fn statuses(&self, skus: &[&str]) -> Result<Vec<Option<Status>>, CatalogError> {
         let skus = skus.iter().map(|sku| (*sku).to_owned()).collect();
         Ok(self.reads.statuses.read(skus).await?)
     }
 
-    /// Prevents changes of the variants with these SKUs until the transaction ends, without locking their products. Returns the SKUs that
-    /// have a variant. Without `wait`, variants that another transaction has locked are left out.
+    /// Prevents changes of the variants with these SKUs until the transaction ends, without locking
+    /// their products. Returns the SKUs that have a variant. Without `wait`, variants that another
+    /// transaction has locked are left out.
     pub async fn lock_skus(
         &self,
         tx: &mut Tx,
@@ -278,12 +288,14 @@ impl Catalog {
         Ok(lock.run_in(tx, |row| row.get("sku")).await?)
     }
 
-    /// Returns the statement of [`Catalog::lock_skus`] that waits for one variant, for a pipeline on PostgreSQL.
+    /// Returns the statement of [`Catalog::lock_skus`] that waits for one variant, for a pipeline
+    /// on PostgreSQL.
     pub fn lock_sku_query(&self, sku: &str) -> PgQuery {
         LOCK.query().bind(texts(&[sku])).into_postgres()
     }
 
-    /// Returns the statement of [`Catalog::statuses`], for a pipeline on PostgreSQL. It leaves out SKUs without a variant.
+    /// Returns the statement of [`Catalog::statuses`], for a pipeline on PostgreSQL. It leaves out
+    /// SKUs without a variant.
     pub fn statuses_query(skus: &[String]) -> PgQuery<(String, Status)> {
         query(STATUSES.postgres(&[]).sql)
             .bind(skus)

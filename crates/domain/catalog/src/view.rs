@@ -1,6 +1,8 @@
-//! Products in responses. Only the fields that are listed here leave the server, so a new field is private until someone adds it.
+//! Products in responses. Only the fields that are listed here leave the server, so a new field is
+//! private until someone adds it.
 //!
-//! Other crates cannot construct these types. They get them from [`Product::shown_to`](crate::Product::shown_to), or decode a cached one.
+//! Other crates cannot construct these types. They get them from
+//! [`Product::shown_to`](crate::Product::shown_to), or decode a cached one.
 
 mod cached;
 mod indexed;
@@ -37,12 +39,13 @@ pub struct ProductSummary {
     pub name: String,
     /// Status; only active products are public.
     pub status: Status,
-    /// Key of the requested market, whose currency all amounts are in. Writes reject this field, because such a view must not be saved.
+    /// Key of the requested market, whose currency all amounts are in. Writes reject this field,
+    /// because such a view must not be saved.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub market: Option<String>,
-    /// With the parameter `locale`: the tag of the best locale that the shop has for it, or `und` if all texts are originals. Writes
-    /// reject this field.
+    /// With the parameter `locale`: the tag of the best locale that the shop has for it, or `und`
+    /// if all texts are originals. Writes reject this field.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub locale: Option<String>,
@@ -52,8 +55,8 @@ pub struct ProductSummary {
     pub options: Vec<ProductOption>,
     /// Further properties by name.
     pub attributes: Attributes,
-    /// With the parameter `locale`: translations of the options and attributes in this response, by their names. Show the original of
-    /// anything that is missing here.
+    /// With the parameter `locale`: translations of the options and attributes in this response, by
+    /// their names. Show the original of anything that is missing here.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub labels: Option<BTreeMap<String, LabelGroup>>,
@@ -61,8 +64,9 @@ pub struct ProductSummary {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub private_attributes: Option<Attributes>,
-    /// Version: 1 for a new product. It rises with every change of the product, its variants or its images, and when a sale starts or
-    /// ends. Of the changes of its stock, only a quantity that is saved with the product counts.
+    /// Version: 1 for a new product. It rises with every change of the product, its variants or its
+    /// images, and when a sale starts or ends. Of the changes of its stock, only a quantity that is
+    /// saved with the product counts.
     pub version: i64,
     /// Time of creation.
     #[schema(value_type = String, format = DateTime)]
@@ -90,7 +94,8 @@ pub struct ProductDetails {
     /// Summary for search engines.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seo_description: Option<String>,
-    /// Translated texts by the tag of their locale. Only callers with `catalog:write` get them, with `details=true` or in an export.
+    /// Translated texts by the tag of their locale. Only callers with `catalog:write` get them,
+    /// with `details=true` or in an export.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub translations: BTreeMap<String, TranslationView>,
     /// Images in order. One that is not ready has no `url`.
@@ -135,12 +140,13 @@ pub struct VariantView {
     pub id: Uuid,
     /// Id of its product.
     pub product_id: Uuid,
-    /// Key of the requested market, whose currency all amounts are in. Writes reject this field, because such a view must not be saved.
+    /// Key of the requested market, whose currency all amounts are in. Writes reject this field,
+    /// because such a view must not be saved.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub market: Option<String>,
-    /// With the parameter `locale`: the tag of the best locale that the shop has for it, or `und` if all texts are originals. Writes
-    /// reject this field.
+    /// With the parameter `locale`: the tag of the best locale that the shop has for it, or `und`
+    /// if all texts are originals. Writes reject this field.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub locale: Option<String>,
@@ -151,7 +157,8 @@ pub struct VariantView {
     pub options: OptionValues,
     /// Position among the variants.
     pub position: i64,
-    /// Whether it is for sale while its product is active. Only callers with `catalog:write` get disabled variants.
+    /// Whether it is for sale while its product is active. Only callers with `catalog:write` get
+    /// disabled variants.
     pub enabled: bool,
     /// Plain text that adds to the product's description.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -160,19 +167,20 @@ pub struct VariantView {
     /// Price without a sale, in minor units.
     #[schema(minimum = 0, maximum = 1_000_000_000_000_000_i64, example = 4999)]
     pub regular_price: i64,
-    /// The sale that is in effect. Callers with `catalog:write` also get one that has not started, has ended, or is not below the regular
-    /// price.
+    /// The sale that is in effect. Callers with `catalog:write` also get one that has not started,
+    /// has ended, or is not below the regular price.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sale: Option<Sale>,
     /// The price that a shopper pays. It follows the start or end of a sale within about a second.
     pub price: Price,
-    /// During a sale: the lowest price of the 30 days before it began, which can be below `price`. It is missing unless the variant has
-    /// been public since the start of those days. Only product pages, product lists and search results have it.
+    /// During a sale: the lowest price of the 30 days before it began, which can be below `price`.
+    /// It is missing unless the variant has been public since the start of those days. Only product
+    /// pages, product lists and search results have it.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub lowest_prior_price: Option<Money>,
-    /// Its own prices, and whether it is for sale, by the key of a market. Only callers with `catalog:write` get them, with `details=true`
-    /// or in an export.
+    /// Its own prices, and whether it is for sale, by the key of a market. Only callers with
+    /// `catalog:write` get them, with `details=true` or in an export.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub markets: BTreeMap<String, MarketEntryView>,
     /// The shop's cost for one unit, in minor units. Only callers with `catalog:write` get it.
@@ -189,8 +197,8 @@ pub struct VariantView {
     pub weight_grams: Option<i64>,
     /// Whether stock is tracked. If not, the variant is always available.
     pub track_stock: bool,
-    /// The contents of a bundle. Only callers with `catalog:write` get them, because a component can be a draft. `GET /v1/availability`
-    /// lists the public ones.
+    /// The contents of a bundle. Only callers with `catalog:write` get them, because a component
+    /// can be a draft. `GET /v1/availability` lists the public ones.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub components: Option<Vec<Component>>,
@@ -202,11 +210,13 @@ pub struct VariantView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub private_attributes: Option<Attributes>,
-    /// The version of the product in which this variant was last edited. Send it back with a change of the variant.
+    /// The version of the product in which this variant was last edited. Send it back with a change
+    /// of the variant.
     pub version: i64,
 }
 
-/// What a variant has of its own in one market. Amounts are in minor units of that market's currency.
+/// What a variant has of its own in one market. Amounts are in minor units of that market's
+/// currency.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[schema(as = MarketEntry)]
 #[non_exhaustive]

@@ -3,11 +3,13 @@
 //! Every write takes this path, whether it comes from a form, an ERP or a file:
 //!
 //! 1. The caller reads the stored [`Product`], and builds a [`ProductInput`] from it.
-//! 2. [`Catalog::prepare`] checks the input and compares it with the stored product. The result is a [`Write`], or nothing if they are equal.
-//! 3. [`Catalog::write`] stores it, unless the product has changed since step 1. The caller then starts again.
+//! 2. [`Catalog::prepare`] checks the input and compares it with the stored product. The result is
+//!    a [`Write`], or nothing if they are equal.
+//! 3. [`Catalog::write`] stores it, unless the product has changed since step 1. The caller then
+//!    starts again.
 //!
-//! Because of step 3, the rules that concern several variants need no constraint in the database. A new price for one of 2,048 variants
-//! writes that variant and the product's version.
+//! Because of step 3, the rules that concern several variants need no constraint in the database. A
+//! new price for one of 2,048 variants writes that variant and the product's version.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -31,7 +33,8 @@ pub struct ProductInput {
     pub fields: ProductFields,
     /// All its variants. A stored one that is missing here is removed.
     pub variants: Vec<VariantInput>,
-    /// The currency that the caller has stated. It sets the shop's currency if there is none yet, and must otherwise equal it.
+    /// The currency that the caller has stated. It sets the shop's currency if there is none yet,
+    /// and must otherwise equal it.
     pub currency: Option<String>,
 }
 
@@ -42,7 +45,8 @@ pub struct VariantInput {
     pub id: Option<Uuid>,
     /// Its fields.
     pub fields: VariantFields,
-    /// JSON Pointer of the variant in the caller's document, which errors start with; `None` if the document does not mention it.
+    /// JSON Pointer of the variant in the caller's document, which errors start with; `None` if the
+    /// document does not mention it.
     pub pointer: Option<String>,
     /// What the caller must have read to change the stored variant.
     pub precondition: Precondition,
@@ -89,11 +93,14 @@ pub struct Write {
     pub fields: ProductFields,
     /// Whether they must be written, because they differ from the stored ones or count as edited.
     pub changes_fields: bool,
-    /// Whether an editor has changed them, or has removed or renamed a variant. Options that only follow the variants do not count.
+    /// Whether an editor has changed them, or has removed or renamed a variant. Options that only
+    /// follow the variants do not count.
     pub is_edited: bool,
-    /// New and changed variants. Each takes its SKU only after the previous owner has given it up, and the new ones come last.
+    /// New and changed variants. Each takes its SKU only after the previous owner has given it up,
+    /// and the new ones come last.
     pub variants: Vec<VariantWrite>,
-    /// Variants to delete before the others are written. Bundles come first, because a component cannot be deleted before its bundle.
+    /// Variants to delete before the others are written. Bundles come first, because a component
+    /// cannot be deleted before its bundle.
     pub removed: Vec<Variant>,
     /// The currency that the caller has stated.
     pub currency: Option<String>,
@@ -151,7 +158,8 @@ impl VariantWrite {
         self.fields.track_stock && before.is_some_and(|before| !before.track_stock)
     }
 
-    /// Whether its regular price is too large to be converted for a market, although it was not before.
+    /// Whether its regular price is too large to be converted for a market, although it was not
+    /// before.
     fn starts_to_overflow(&self, market: &Market, shop_currency: &str) -> bool {
         let overflows = |fields: &VariantFields| {
             let own = fields.markets.get(&market.key).copied().unwrap_or_default();
@@ -185,8 +193,9 @@ impl Write {
         self.is_new() || self.is_restored
     }
 
-    /// Whether the stock must change in the same transaction, because a SKU moves, ends or becomes tracked, or a bundle changes. A write
-    /// that needs [`Write::check_keeps_limits`] counts too, because that check reads the stock's ledger.
+    /// Whether the stock must change in the same transaction, because a SKU moves, ends or becomes
+    /// tracked, or a bundle changes. A write that needs [`Write::check_keeps_limits`] counts too,
+    /// because that check reads the stock's ledger.
     pub fn reaches_stock(&self) -> bool {
         !self.removed.is_empty()
             || self.may_change_bundles()
@@ -201,7 +210,8 @@ impl Write {
         self.removed.iter().any(is_bundle) || self.variants.iter().any(changes)
     }
 
-    /// Checks that the new prices can be converted. A variant would otherwise leave a market without notice.
+    /// Checks that the new prices can be converted. A variant would otherwise leave a market
+    /// without notice.
     ///
     /// # Errors
     /// [`CatalogError::Invalid`] with each regular price that would exceed 10^15 in a market.
@@ -221,7 +231,8 @@ impl Write {
         FieldError::none_in(errors.take(MAX_ERRORS).collect())
     }
 
-    /// Returns the product as the database has it after this write. `current` is the product that the write was prepared for.
+    /// Returns the product as the database has it after this write. `current` is the product that
+    /// the write was prepared for.
     pub fn applied_to(&self, current: Option<Product>, saved: Saved) -> Product {
         let revision = Revision {
             version: self.version,
@@ -273,12 +284,14 @@ impl Write {
 }
 
 impl Catalog {
-    /// Prepares the write that turns `current` into `input`, or that creates a product. Returns `None` if there is nothing to write.
+    /// Prepares the write that turns `current` into `input`, or that creates a product. Returns
+    /// `None` if there is nothing to write.
     ///
     /// # Errors
-    /// [`CatalogError::Invalid`], [`CatalogError::OptionsTaken`], [`CatalogError::SkuTaken`] for two variants of this product,
-    /// [`CatalogError::TooManyVariants`], [`CatalogError::StopsTracking`], or [`CatalogError::Changed`] if the precondition of a changed
-    /// variant does not hold.
+    /// [`CatalogError::Invalid`], [`CatalogError::OptionsTaken`], [`CatalogError::SkuTaken`] for
+    /// two variants of this product, [`CatalogError::TooManyVariants`],
+    /// [`CatalogError::StopsTracking`], or [`CatalogError::Changed`] if the precondition of a
+    /// changed variant does not hold.
     pub fn prepare(
         &self,
         current: Option<&Product>,
@@ -362,7 +375,8 @@ pub fn prepare(
     }))
 }
 
-/// Returns [`Write::changed_offers`]. It omits SKUs that are moved or removed, because the stock notes those.
+/// Returns [`Write::changed_offers`]. It omits SKUs that are moved or removed, because the stock
+/// notes those.
 fn changed_offers(current: Option<&Product>, input: &ProductInput) -> Vec<String> {
     let stored = by_id(current);
     let keeps_status = current.is_some_and(|product| {
@@ -430,8 +444,8 @@ fn changed_variants(
     Ok(changed)
 }
 
-/// Orders the variants so that no two have the same SKU at any time. If `A` becomes `B` and `B` becomes `C`, the second change goes first.
-/// Two variants cannot swap their SKUs in one step.
+/// Orders the variants so that no two have the same SKU at any time. If `A` becomes `B` and `B`
+/// becomes `C`, the second change goes first. Two variants cannot swap their SKUs in one step.
 fn in_safe_order(
     product: Uuid,
     variants: Vec<VariantWrite>,
@@ -470,7 +484,8 @@ fn by_id(product: Option<&Product>) -> HashMap<Uuid, &Variant> {
 }
 
 impl ProductInput {
-    /// Checks everything that differs from `current`, and fills in what is derived. Returns the invalid fields.
+    /// Checks everything that differs from `current`, and fills in what is derived. Returns the
+    /// invalid fields.
     pub fn check(&mut self, current: Option<&Product>) -> Vec<FieldError> {
         let mut errors = Vec::new();
         let stored_fields = current.map(|product| &product.fields);
@@ -541,7 +556,8 @@ impl ProductInput {
         }
     }
 
-    /// Gives the product's own bundles the new SKUs of their components, unless the caller changes their components anyway.
+    /// Gives the product's own bundles the new SKUs of their components, unless the caller changes
+    /// their components anyway.
     fn follow_renamed_components(&mut self, stored: &HashMap<Uuid, &Variant>) {
         let before = |variant: &VariantInput| Some(&stored.get(&variant.id?)?.fields);
         let mut renamed = HashMap::new();
@@ -572,7 +588,8 @@ impl ProductInput {
         }
     }
 
-    /// Rejects `size` beside `Size`, because filters could not tell them apart, and it is almost certainly a typo.
+    /// Rejects `size` beside `Size`, because filters could not tell them apart, and it is almost
+    /// certainly a typo.
     fn check_option_names(&self, errors: &mut Vec<FieldError>) {
         let mut names: Vec<&String> = Vec::new();
         // The variants that the caller has left alone are not to blame.
@@ -600,8 +617,8 @@ impl ProductInput {
         }
     }
 
-    /// Checks that the variants differ in their SKUs and their options. Those without options are exempt from the second rule, because
-    /// other shop systems allow them.
+    /// Checks that the variants differ in their SKUs and their options. Those without options are
+    /// exempt from the second rule, because other shop systems allow them.
     fn check_unique(&self, product: Uuid) -> Result<(), CatalogError> {
         let mut skus = HashSet::new();
         let mut owners = HashMap::new();

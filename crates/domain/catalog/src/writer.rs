@@ -3,9 +3,11 @@
 //! 1. Lock the products, and skip those that have changed since they were read.
 //! 2. Check the currency, and create missing categories.
 //! 3. Check that the new slugs and SKUs are free, and choose the missing slugs.
-//! 4. Write the rows that change, and one entry of the change feed and of the history for each product.
+//! 4. Write the rows that change, and one entry of the change feed and of the history for each
+//!    product.
 //!
-//! PostgreSQL is fastest with one statement for all rows of a table, and SQLite with a statement for each row.
+//! PostgreSQL is fastest with one statement for all rows of a table, and SQLite with a statement
+//! for each row.
 
 mod claims;
 pub(crate) mod postgres;
@@ -25,23 +27,29 @@ use crate::history::record::Entry;
 use crate::model::currency;
 use crate::{Catalog, CatalogError, IMAGE_TOPIC, ImageState, Revision, Saved, Status, Write};
 
-/// An import also fills the feed. Without statistics, each poll of each server reads the whole feed.
+/// An import also fills the feed. Without statistics, each poll of each server reads the whole
+/// feed.
 const ANALYZE: &str = "ANALYZE stanchion_catalog.products, stanchion_catalog.variants, stanchion_catalog.memberships, stanchion_store.feed";
 const TICK: Duration = Duration::from_micros(1);
 
 impl Catalog {
-    /// Stores writes, in `tx` if it is given. Returns `None` for each write whose product has changed since it was prepared, even by an
-    /// earlier one of `writes`, and skips it. If the shop has no currency, the first one that a new product states sets it.
+    /// Stores writes, in `tx` if it is given. Returns `None` for each write whose product has
+    /// changed since it was prepared, even by an earlier one of `writes`, and skips it. If the shop
+    /// has no currency, the first one that a new product states sets it.
     ///
-    /// It changes no stock, so a write that [reaches the stock](Write::reaches_stock) needs a transaction that does. Several writes give up
-    /// soon at a locked row, because other writers wait for the locks that they already have.
+    /// It changes no stock, so a write that [reaches the stock](Write::reaches_stock) needs a
+    /// transaction that does. Several writes give up soon at a locked row, because other writers
+    /// wait for the locks that they already have.
     ///
-    /// It reads before it writes, so `tx` can come from [`begin_with_reads`](stanchion_store::Store::begin_with_reads).
+    /// It reads before it writes, so `tx` can come from
+    /// [`begin_with_reads`](stanchion_store::Store::begin_with_reads).
     ///
     /// # Errors
-    /// [`CatalogError::SkuTaken`], [`CatalogError::SlugTaken`], [`CatalogError::TooManyCategories`], or [`CatalogError::Invalid`] for the
-    /// currency. An error fails all writes, and the caller must roll `tx` back. If a concurrent transaction takes a slug or a SKU first,
-    /// a write in `tx` fails with [`StoreError::Conflict`], and one without it is retried.
+    /// [`CatalogError::SkuTaken`], [`CatalogError::SlugTaken`],
+    /// [`CatalogError::TooManyCategories`], or [`CatalogError::Invalid`] for the currency. An error
+    /// fails all writes, and the caller must roll `tx` back. If a concurrent transaction takes a
+    /// slug or a SKU first, a write in `tx` fails with [`StoreError::Conflict`], and one without it
+    /// is retried.
     pub async fn write(
         &self,
         tx: Option<&mut Tx>,
@@ -56,12 +64,14 @@ impl Catalog {
         }
     }
 
-    /// Like [`Catalog::write`], for the writes of unrelated callers, who should not wait for each other. It also skips a write if another
-    /// transaction has locked its product or a variant that it changes.
+    /// Like [`Catalog::write`], for the writes of unrelated callers, who should not wait for each
+    /// other. It also skips a write if another transaction has locked its product or a variant that
+    /// it changes.
     ///
     /// # Errors
-    /// Those of [`Catalog::write`]. At any other lock, such as that of an uncommitted SKU, `tx` soon fails with [`StoreError::Busy`].
-    /// On PostgreSQL the rows travel with the commit, so that error or a conflict can also come from [`Tx::commit`].
+    /// Those of [`Catalog::write`]. At any other lock, such as that of an uncommitted SKU, `tx`
+    /// soon fails with [`StoreError::Busy`]. On PostgreSQL the rows travel with the commit, so that
+    /// error or a conflict can also come from [`Tx::commit`].
     pub async fn write_unless_locked(
         &self,
         tx: &mut Tx,
@@ -75,7 +85,8 @@ impl Catalog {
 
     /// Number of concurrent batches of writes that makes an import fastest.
     ///
-    /// SQLite has a single writer. On PostgreSQL one transaction keeps a core busy, and more than two wait for each other's index pages.
+    /// SQLite has a single writer. On PostgreSQL one transaction keeps a core busy, and more than
+    /// two wait for each other's index pages.
     pub fn parallel_writes(&self) -> usize {
         match self.store.backend() {
             Backend::Sqlite(_) => 1,
@@ -83,7 +94,8 @@ impl Catalog {
         }
     }
 
-    /// Updates the statistics of the query planner after a large import. SQLite's plans do not depend on statistics.
+    /// Updates the statistics of the query planner after a large import. SQLite's plans do not
+    /// depend on statistics.
     pub async fn refresh_statistics(&self) -> Result<(), CatalogError> {
         if let Backend::Postgres(postgres) = self.store.backend() {
             let analyze = script(ANALYZE).execute(postgres.pool());
@@ -111,7 +123,8 @@ impl Accepted<'_> {
         }
     }
 
-    /// Whether the product's row and its memberships must be written. Otherwise it gets only its next revision, which changes no index.
+    /// Whether the product's row and its memberships must be written. Otherwise it gets only its
+    /// next revision, which changes no index.
     fn rewrites_product(&self) -> bool {
         let write = self.write;
         write.changes_fields || write.state.is_public != write.state.was_public
@@ -144,7 +157,8 @@ impl Accepted<'_> {
     }
 }
 
-/// Returns a batch's entries for the change feed. A deletion has reported its images as deleted, so a restore announces them again.
+/// Returns a batch's entries for the change feed. A deletion has reported its images as deleted, so
+/// a restore announces them again.
 fn feed_entries(batch: &[Accepted<'_>]) -> Vec<Change> {
     let mut changes = Vec::with_capacity(batch.len());
     for new in batch {
@@ -169,7 +183,8 @@ fn changed_offers<'a>(batch: &[Accepted<'a>]) -> Vec<&'a str> {
         .collect()
 }
 
-/// Selects the writes that follow the `stored` revisions of their products, and checks the currency of new products against the shop's.
+/// Selects the writes that follow the `stored` revisions of their products, and checks the currency
+/// of new products against the shop's.
 fn accept<'a>(
     writes: &'a [Write],
     stored: &HashMap<Uuid, Revision>,
@@ -215,8 +230,9 @@ fn results(count: usize, accepted: Vec<Accepted<'_>>) -> Vec<Option<Saved>> {
     results
 }
 
-/// Turns the violation of a unique index into a conflict. The slugs and SKUs were free a moment ago, so another transaction was faster,
-/// and the next attempt will either name it or choose another slug.
+/// Turns the violation of a unique index into a conflict. The slugs and SKUs were free a moment
+/// ago, so another transaction was faster, and the next attempt will either name it or choose
+/// another slug.
 fn lost_race(error: StoreError) -> StoreError {
     match error {
         StoreError::Duplicate(reason) => StoreError::Conflict(reason),

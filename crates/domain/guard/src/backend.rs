@@ -24,7 +24,8 @@ pub const MIGRATIONS: Migrations = migrations! {
 /// Id of the newest applied entry by subject.
 pub(crate) type Applied = BTreeMap<String, Uuid>;
 
-/// Ended entries are read for ten more minutes, so that servers can confirm them and give the next entry a greater id.
+/// Ended entries are read for ten more minutes, so that servers can confirm them and give the next
+/// entry a greater id.
 const CURRENT: &str = "SELECT e.entry, e.ends_at, now() AS read_at FROM stanchion_guard.entries AS e
     WHERE e.ends_at > now() - interval '10 minutes' --? postgres
     WHERE e.ends_at > now() - 600000000 --? !postgres
@@ -38,7 +39,8 @@ const UNAUDITED: &str =
     "SELECT id, entry FROM stanchion_guard.entries WHERE NOT is_audited ORDER BY id LIMIT 100
     FOR UPDATE SKIP LOCKED";
 
-/// Creates a query on a reserved connection, because mitigations are needed most while the pool is exhausted.
+/// Creates a query on a reserved connection, because mitigations are needed most while the pool is
+/// exhausted.
 fn query(name: &'static str, sql: &'static str) -> Query {
     Query::new(name, sql).reserved(Reserved::Feed)
 }
@@ -59,8 +61,8 @@ pub(crate) async fn append(
     append.execute(store).await
 }
 
-/// Appends an entry to a SQLite file that no server uses, such as a backup that is being restored. It overrides all earlier entries,
-/// also if their clock was ahead.
+/// Appends an entry to a SQLite file that no server uses, such as a backup that is being restored.
+/// It overrides all earlier entries, also if their clock was ahead.
 pub fn append_offline(connection: &Connection, mut entry: Entry) -> Result<(), StoreError> {
     let newest = "SELECT max(id) FROM stanchion_guard_entries";
     let newest: Option<Uuid> = connection.query_row(newest, [], |row| row.get(0))?;
@@ -74,7 +76,8 @@ pub fn append_offline(connection: &Connection, mut entry: Entry) -> Result<(), S
     Ok(())
 }
 
-/// Reads the newest entry of each subject with its remaining time. Entries with switches of a newer release are skipped.
+/// Reads the newest entry of each subject with its remaining time. Entries with switches of a newer
+/// release are skipped.
 pub(crate) async fn current(store: &Store) -> Result<Vec<(Entry, Duration)>, StoreError> {
     let current = query("guard_current", CURRENT).read(store, |row| {
         let remaining = row.time("ends_at")?.since(row.time("read_at")?);
@@ -99,10 +102,11 @@ pub(crate) async fn has_unaudited(store: &Store) -> Result<bool, StoreError> {
     Ok(!found.await?.is_empty())
 }
 
-/// Marks up to 100 entries as audited, and returns them, oldest first, for the caller to record in the same transaction. Returns `None` if
-/// no entry is left that another transaction has not taken.
+/// Marks up to 100 entries as audited, and returns them, oldest first, for the caller to record in
+/// the same transaction. Returns `None` if no entry is left that another transaction has not taken.
 ///
-/// The stored entries lose the caller's name and address, because this history is kept for longer than the audit log.
+/// The stored entries lose the caller's name and address, because this history is kept for longer
+/// than the audit log.
 pub async fn take_unaudited(tx: &mut Tx) -> Result<Option<Vec<Entry>>, StoreError> {
     let rows = Query::new("guard_unaudited", UNAUDITED).run_in(tx, |row| {
         // A damaged entry must not hold up the later ones.

@@ -1,11 +1,13 @@
 //! A concurrency limit that follows the latency.
 //!
-//! No fixed limit is right for long, because the capacity of a database changes with its queries and its other clients. But overload has a
-//! clear sign: beyond the capacity, more concurrency only adds waiting time. If a request takes 10 ms without load and 30 ms now, it mostly
-//! waits, and the limit should fall. While it takes less than 15 ms and the whole limit is in use, the limit may grow.
+//! No fixed limit is right for long, because the capacity of a database changes with its queries
+//! and its other clients. But overload has a clear sign: beyond the capacity, more concurrency only
+//! adds waiting time. If a request takes 10 ms without load and 30 ms now, it mostly waits, and the
+//! limit should fall. While it takes less than 15 ms and the whole limit is in use, the limit may
+//! grow.
 //!
-//! The hard part is to know the 10 ms on a server that is never idle. From time to time the limit is therefore halved for one window, and the
-//! latency of this *probe* becomes the baseline.
+//! The hard part is to know the 10 ms on a server that is never idle. From time to time the limit
+//! is therefore halved for one window, and the latency of this *probe* becomes the baseline.
 
 use std::time::Duration;
 
@@ -22,7 +24,8 @@ const WINDOWS: [(u32, Duration); 2] = [
     (100, Duration::from_millis(100)),
     (10, Duration::from_secs(4)),
 ];
-/// Number of windows at the limit between two probes, and the same number while the baseline is in doubt.
+/// Number of windows at the limit between two probes, and the same number while the baseline is in
+/// doubt.
 const PROBE_EVERY: u32 = 30;
 const PROBE_SOON: u32 = 3;
 /// Relative difference between two baselines that noise does not explain.
@@ -50,13 +53,16 @@ pub struct Sample {
     pub running: usize,
 }
 
-/// Concurrency limit by the ratio of the latency without load (the baseline) to the current latency.
+/// Concurrency limit by the ratio of the latency without load (the baseline) to the current
+/// latency.
 ///
-/// The formula and its constants are those of Gradient2 in Netflix's `concurrency-limits`. There are three differences:
+/// The formula and its constants are those of Gradient2 in Netflix's `concurrency-limits`. There
+/// are three differences:
 ///
-/// * Only a probe raises the baseline: one window with half of the limit. A moving average would learn the overload as
-///   normal.
-/// * Headroom is added only while the whole limit is in use and the latency is tolerable. Otherwise the limit could not fall below 8.
+/// * Only a probe raises the baseline: one window with half of the limit. A moving average would
+///   learn the overload as normal.
+/// * Headroom is added only while the whole limit is in use and the latency is tolerable. Otherwise
+///   the limit could not fall below 8.
 /// * Failures reduce the limit, because constant timeouts would look like a constant latency.
 #[derive(Clone, Debug)]
 pub struct Gradient {
@@ -109,7 +115,8 @@ impl Gradient {
         self.baseline.map(Duration::from_secs_f64)
     }
 
-    /// Adds the result of a request. Returns whether it has completed a window, after which the limit can differ.
+    /// Adds the result of a request. Returns whether it has completed a window, after which the
+    /// limit can differ.
     pub fn record(&mut self, sample: Sample) -> bool {
         let window = &mut self.window;
         if window.skip > 0 {
@@ -154,7 +161,8 @@ impl Gradient {
                 HEADROOM.min(self.limit / 4.0)
             };
             self.follow(gradient, headroom);
-            // A large delay can also come from a dependency that has become slower for all requests.
+            // A large delay can also come from a dependency that has become slower for all
+            // requests.
             let ceiling = if gradient < 0.7 {
                 PROBE_SOON
             } else {
@@ -172,7 +180,8 @@ impl Gradient {
         }
     }
 
-    /// Takes the latency of a probe as the baseline. A probe with a surprising result is repeated soon.
+    /// Takes the latency of a probe as the baseline. A probe with a surprising result is repeated
+    /// soon.
     fn end_probe(&mut self, latency: f64, baseline: f64) {
         let change = latency / baseline - 1.0;
         self.baseline = Some(latency);

@@ -4,7 +4,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 const SECONDS: usize = 60;
 
-/// Counts for each of the last 60 seconds. Each value has the second in its upper half and the count in its lower half.
+/// Counts for each of the last 60 seconds. Each value has the second in its upper half and the
+/// count in its lower half.
 #[derive(Debug)]
 pub(crate) struct LastMinute([AtomicU64; SECONDS]);
 

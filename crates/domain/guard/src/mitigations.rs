@@ -66,8 +66,9 @@ pub struct SwitchState {
 
 /// Switches and mitigations of one server. Cheap to clone.
 ///
-/// All checks and changes work in memory, and each mitigation ends by the monotonic clock. [`Mitigations::follow`] exchanges the
-/// changes with other servers whenever the database is available.
+/// All checks and changes work in memory, and each mitigation ends by the monotonic clock.
+/// [`Mitigations::follow`] exchanges the changes with other servers whenever the database is
+/// available.
 #[derive(Clone, Debug)]
 pub struct Mitigations(Arc<Inner>);
 
@@ -115,7 +116,8 @@ impl Mitigations {
         self.0.config.max_ttl
     }
 
-    /// Registers a route, for example `GET /v1/products`. Returns `None` for [`Class::Control`], which cannot be limited.
+    /// Registers a route, for example `GET /v1/products`. Returns `None` for [`Class::Control`],
+    /// which cannot be limited.
     pub fn route(&self, name: String, class: Class) -> Option<Arc<Route>> {
         (class != Class::Control).then(|| self.0.traffic.route(name, class))
     }
@@ -184,8 +186,9 @@ impl Mitigations {
         active.collect()
     }
 
-    /// Checks a mitigation without starting it. Returns the number of requests to this server in the last 60 seconds that it would have
-    /// changed. For an address, a key or a queue the number can be too high, because they share 1,024 counters.
+    /// Checks a mitigation without starting it. Returns the number of requests to this server in
+    /// the last 60 seconds that it would have changed. For an address, a key or a queue the number
+    /// can be too high, because they share 1,024 counters.
     pub fn dry_run(&self, mitigation: &Mitigation, origin: &Origin) -> Result<u64, GuardError> {
         origin.check(true)?;
         let traffic = &self.0.traffic;
@@ -211,7 +214,8 @@ impl Mitigations {
         }
     }
 
-    /// Applies an action to this server immediately. [`Mitigations::confirm`] waits for the other servers.
+    /// Applies an action to this server immediately. [`Mitigations::confirm`] waits for the other
+    /// servers.
     ///
     /// # Errors
     /// [`GuardError`] if nothing has changed.

@@ -31,14 +31,17 @@ const CANCELLED_AS_TIMEOUT: Duration = Duration::from_secs(1);
 pub struct ShedderConfig {
     /// Whether requests are limited.
     pub enabled: bool,
-    /// Upper bound of the server for open requests. The caller enforces it with [`Class::share_of`].
+    /// Upper bound of the server for open requests. The caller enforces it with
+    /// [`Class::share_of`].
     pub max_in_flight: usize,
-    /// Highest limit for lists. It should be lower than the number of database connections, so that sales find a free one.
+    /// Highest limit for lists. It should be lower than the number of database connections, so that
+    /// sales find a free one.
     pub max_lists: usize,
-    /// Longest wait of a list during an overload. Writes wait four times as long, and reads six times.
+    /// Longest wait of a list during an overload. Writes wait four times as long, and reads six
+    /// times.
     pub max_wait: Duration,
-    /// Longest wait of any request of a burst. A queue whose wait stays above `max_wait` is overloaded after half of this time at the
-    /// earliest.
+    /// Longest wait of any request of a burst. A queue whose wait stays above `max_wait` is
+    /// overloaded after half of this time at the earliest.
     pub burst_wait: Duration,
 }
 
@@ -92,7 +95,8 @@ pub struct ClassLoad {
 
 /// Admits requests by their class.
 ///
-/// * Reads, writes and lists each have an adaptive limit and a queue. A hanging class therefore takes no slots from the others.
+/// * Reads, writes and lists each have an adaptive limit and a queue. A hanging class therefore
+///   takes no slots from the others.
 /// * A burst waits. If the measured wait stays long, late requests are rejected.
 /// * Clients take turns, and verified clients get three of four turns.
 /// * A full queue rejects a request of the client with the most open requests.
@@ -114,7 +118,8 @@ struct ClassState {
     rejected_total: Counter,
 }
 
-/// Permission for the work of one request. It is released on drop, so move it into work that can outlive the request.
+/// Permission for the work of one request. It is released on drop, so move it into work that can
+/// outlive the request.
 #[derive(Debug)]
 #[must_use]
 pub struct Slot {
@@ -131,13 +136,16 @@ pub struct Slot {
 impl Shedder {
     /// Creates a shedder. Install the metrics recorder before.
     pub fn new(config: &ShedderConfig, clock: Clock) -> Self {
-        // More searches than CPUs would interrupt each other, which only lengthens the slowest ones.
+        // More searches than CPUs would interrupt each other, which only lengthens the slowest
+        // ones.
         let searches = std::thread::available_parallelism().map_or(1, usize::from);
         let queue = |class: Class| {
-            // The queue must be full before the upper bound is reached, because only the queue distinguishes clients.
+            // The queue must be full before the upper bound is reached, because only the queue
+            // distinguishes clients.
             let percent = if class == Class::Lists { 90 } else { 75 };
             let max_open = (class.share_of(config.max_in_flight) * percent).div_ceil(100);
-            // Concurrent reads share a query, and concurrent writes share a commit. Low limits would slow them down.
+            // Concurrent reads share a query, and concurrent writes share a commit. Low limits
+            // would slow them down.
             let (min, initial, max, factor) = match class {
                 Class::Reads => (64, 256, max_open, 6),
                 Class::Writes => (64, 256, max_open, 4),
@@ -167,8 +175,8 @@ impl Shedder {
         }
     }
 
-    /// Rejects a request early if [`Shedder::admit`] would reject it. Clients with few open requests pass a full queue.
-    /// Takes no lock while the class is not overloaded.
+    /// Rejects a request early if [`Shedder::admit`] would reject it. Clients with few open
+    /// requests pass a full queue. Takes no lock while the class is not overloaded.
     pub fn check(&self, class: Class, client: ClientId) -> Result<(), Overloaded> {
         let is_rejected = match &self.classes[class as usize].queue {
             Some(queue) => {
@@ -230,7 +238,8 @@ impl Shedder {
         })
     }
 
-    /// Counts a rejection, and marks the class as overloaded. Call it for requests that exceed the upper bound of the server.
+    /// Counts a rejection, and marks the class as overloaded. Call it for requests that exceed the
+    /// upper bound of the server.
     pub fn reject(&self, class: Class) -> Overloaded {
         let state = &self.classes[class as usize];
         let now_us = self.clock.coarse_us();
@@ -252,7 +261,8 @@ impl Shedder {
         until_us != 0 && self.clock.coarse_us() < until_us
     }
 
-    /// Whether no higher class is overloaded. Searches do not yield, because they must go on while the database is overloaded.
+    /// Whether no higher class is overloaded. Searches do not yield, because they must go on while
+    /// the database is overloaded.
     fn may_wait(&self, class: Class) -> bool {
         class == Class::Searches
             || !Class::ALL[..class as usize]
@@ -267,8 +277,8 @@ impl Slot {
         self.queue.is_some()
     }
 
-    /// Ends a request with its result: `false` for a timeout or an error of a dependency. Drop the slot of an invalid request
-    /// instead, because its latency does not show the load.
+    /// Ends a request with its result: `false` for a timeout or an error of a dependency. Drop the
+    /// slot of an invalid request instead, because its latency does not show the load.
     pub fn finish(mut self, is_success: bool) {
         self.is_success = Some(is_success);
     }

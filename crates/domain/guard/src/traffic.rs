@@ -13,7 +13,8 @@ use crate::{Class, ClientId, Scope, Switch};
 /// Number of counters that all addresses, keys and queues share.
 const SHARED_COUNTERS: u64 = 1_024;
 
-/// A route that mitigations can limit. [`Mitigations::route`](crate::Mitigations::route) creates it.
+/// A route that mitigations can limit. [`Mitigations::route`](crate::Mitigations::route) creates
+/// it.
 #[derive(Debug)]
 pub struct Route {
     name: String,
@@ -46,7 +47,8 @@ impl Request<'_> {
     }
 }
 
-/// Counters of one server. Addresses, keys and queues share counters by their hash, so that their counts can be too high.
+/// Counters of one server. Addresses, keys and queues share counters by their hash, so that their
+/// counts can be too high.
 #[derive(Debug)]
 pub(crate) struct Traffic {
     switches: [LastMinute; Switch::FIXED.len()],
@@ -100,7 +102,8 @@ impl Traffic {
         fixed.map_or_else(|| self.shared(switch), |place| &self.switches[place])
     }
 
-    /// Returns the number of requests of a scope that exceeded `per_second`; `None` for an unknown route.
+    /// Returns the number of requests of a scope that exceeded `per_second`; `None` for an unknown
+    /// route.
     pub(crate) fn above(&self, scope: &Scope, per_second: u32, now_us: u64) -> Option<u64> {
         let routes = self.routes.lock().unwrap_or_else(PoisonError::into_inner);
         let requests = match scope {

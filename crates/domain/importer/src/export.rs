@@ -48,7 +48,8 @@ struct WritableVariant {
 impl WritableProduct {
     /// Starts from the views, which decide what an audience may see.
     ///
-    /// It names every field, so that the compiler asks for a new one. An import with `--replace` would clear a field that the export lacks.
+    /// It names every field, so that the compiler asks for a new one. An import with `--replace`
+    /// would clear a field that the export lacks.
     fn new(view: ProductView, currency: &str) -> Self {
         let ProductView {
             details, variants, ..
@@ -102,8 +103,9 @@ impl WritableProduct {
 
 /// Exports the catalog with one product on each line, by id, in chunks of whole lines.
 ///
-/// An import that [replaces](crate::ImportOptions::replace) fields restores all that an editor has exported. Changes during the export may
-/// be missing. An unreadable product ends it with [`CatalogError::Unreadable`].
+/// An import that [replaces](crate::ImportOptions::replace) fields restores all that an editor has
+/// exported. Changes during the export may be missing. An unreadable product ends it with
+/// [`CatalogError::Unreadable`].
 pub fn export(
     catalog: &Catalog,
     ExportOptions { complete, audience }: ExportOptions,
@@ -143,8 +145,8 @@ fn has_market_entries(product: &Product) -> bool {
         .any(|variant| !variant.fields.markets.is_empty())
 }
 
-/// Returns a view with translations and market entries. The entries state their currencies, so that another shop cannot
-/// take dollars for francs.
+/// Returns a view with translations and market entries. The entries state their currencies, so that
+/// another shop cannot take dollars for francs.
 fn exported_view(product: &Product, audience: Audience, markets: &Markets) -> ProductView {
     let shown = product.shown_to(audience);
     let mut view = shown.view();
@@ -167,7 +169,8 @@ fn exported_view(product: &Product, audience: Audience, markets: &Markets) -> Pr
     view
 }
 
-/// Reads the products that an audience may export, in pages of bounded size. There is at least one page, and any can be empty.
+/// Reads the products that an audience may export, in pages of bounded size. There is at least one
+/// page, and any can be empty.
 ///
 /// Unless `ids` is empty, it reads only those products, and skips the ids that none has.
 pub fn export_pages(
@@ -205,7 +208,8 @@ pub fn export_pages(
     })
 }
 
-/// Reads the page of the sorted `ids` that follows `after`. Also returns its last id if more follow.
+/// Reads the page of the sorted `ids` that follows `after`. Also returns its last id if more
+/// follow.
 async fn read_selected(
     catalog: &Catalog,
     ids: &[Uuid],

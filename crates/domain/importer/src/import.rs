@@ -1,7 +1,8 @@
 //! The import of all formats, with bounded memory. A row with errors is reported and skipped.
 //!
-//! A reader turns the input into [drafts](crate::plan), and collects them in batches (`batch`). The `writer` runs a few batches at the same
-//! time. Each of them loads, plans and writes its products (`job`), and then applies the stock and the images (`outcome`).
+//! A reader turns the input into [drafts](crate::plan), and collects them in batches (`batch`). The
+//! `writer` runs a few batches at the same time. Each of them loads, plans and writes its products
+//! (`job`), and then applies the stock and the images (`outcome`).
 
 pub(crate) mod batch;
 mod bundles;
@@ -56,24 +57,28 @@ const MANY_CHANGES: u64 = 1_000;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent flags")]
 pub struct ImportOptions {
-    /// Whether each line has all fields of its product and of the variants in it. Otherwise it changes only those that it has.
+    /// Whether each line has all fields of its product and of the variants in it. Otherwise it
+    /// changes only those that it has.
     pub replace: bool,
     /// Whether several lines can have the same SKU. The last one wins.
     pub allow_duplicates: bool,
     /// Whether the quantities of a shop file also apply to variants that exist already.
     pub set_stock: bool,
-    /// Currency of the prices. It is needed only while the shop has none, and must not differ from the shop's.
+    /// Currency of the prices. It is needed only while the shop has none, and must not differ from
+    /// the shop's.
     pub currency: Option<String>,
     /// Whether the import only reports, and writes nothing.
     pub dry_run: bool,
-    /// Whether a CSV file has the whole catalog, so that the report lists what is [`Missing`] from it.
+    /// Whether a CSV file has the whole catalog, so that the report lists what is [`Missing`] from
+    /// it.
     pub complete: bool,
     /// Whether what a complete file lacks is taken off sale.
     pub withdraw: bool,
 }
 
 impl ImportOptions {
-    /// Returns the currency of an import into a shop with this currency; `None` if the file has to state it.
+    /// Returns the currency of an import into a shop with this currency; `None` if the file has to
+    /// state it.
     ///
     /// # Errors
     /// [`ImportFailure::Options`] if the option is not a currency, or not that of the shop.
@@ -103,7 +108,8 @@ pub enum ImportEvent {
     Progress(ImportSummary),
 }
 
-/// Counts of an import. They count variants, except that a line or row without an accepted variant counts once.
+/// Counts of an import. They count variants, except that a line or row without an accepted variant
+/// counts once.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ImportSummary {
     /// Sum of the next four counts.
@@ -147,7 +153,8 @@ pub struct ImportReport {
     /// What a complete file lacks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub missing: Option<Missing>,
-    /// The first variants that a dry run would change. The owner of the [`ImportTarget`] takes them from its [`Preview`].
+    /// The first variants that a dry run would change. The owner of the [`ImportTarget`] takes them
+    /// from its [`Preview`].
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<ProductChange>,
 }
@@ -207,7 +214,8 @@ struct Input {
     has_stock: bool,
     /// Whether it is a CSV file that can create products. Only such a file can withdraw others.
     has_products: bool,
-    /// Whether it is another shop's export, which has quantities whether the user wants them or not.
+    /// Whether it is another shop's export, which has quantities whether the user wants them or
+    /// not.
     is_shop_export: bool,
 }
 
@@ -217,8 +225,9 @@ struct Run {
     target: Arc<dyn ImportTarget>,
     options: ImportOptions,
     input: Input,
-    /// That of the shop, or else that of the options, or else the first that a new product states. The database also rejects another
-    /// currency, but not in a dry run, and only by failing a whole batch.
+    /// That of the shop, or else that of the options, or else the first that a new product states.
+    /// The database also rejects another currency, but not in a dry run, and only by failing a
+    /// whole batch.
     currency: OnceLock<String>,
     /// The shop's markets at the start of the import.
     markets: Markets,
@@ -249,7 +258,8 @@ impl Importer {
         }
     }
 
-    /// Returns an importer with the same bounds that writes through another handle, such as one from [`Catalog::acting`].
+    /// Returns an importer with the same bounds that writes through another handle, such as one
+    /// from [`Catalog::acting`].
     #[must_use]
     pub fn with_catalog(&self, catalog: Catalog) -> Self {
         Self {
@@ -260,12 +270,14 @@ impl Importer {
 
     /// Imports NDJSON with one product on each line.
     ///
-    /// A line is a JSON Merge Patch (RFC 7396) for the product that its `id`, its `slug` or its SKUs name, or else it creates one. An
-    /// import can be repeated: products that have the same content already are not written. Progress and lines with errors are sent to
-    /// `events`. A slow receiver delays the import; a closed one is ignored.
+    /// A line is a JSON Merge Patch (RFC 7396) for the product that its `id`, its `slug` or its
+    /// SKUs name, or else it creates one. An import can be repeated: products that have the same
+    /// content already are not written. Progress and lines with errors are sent to `events`. A slow
+    /// receiver delays the import; a closed one is ignored.
     ///
     /// # Errors
-    /// [`ImportError`] if the input, the database or `target` fails. Lines with errors do not end the import.
+    /// [`ImportError`] if the input, the database or `target` fails. Lines with errors do not end
+    /// the import.
     pub async fn import(
         &self,
         input: impl AsyncRead + Unpin + Send + 'static,
@@ -279,7 +291,8 @@ impl Importer {
             .await
     }
 
-    /// Imports the export of a shop system like [`Importer::import`], and passes its stock and images to `target`.
+    /// Imports the export of a shop system like [`Importer::import`], and passes its stock and
+    /// images to `target`.
     ///
     /// # Errors
     /// [`ImportError`] if the file, the database or `target` fails.
@@ -310,7 +323,8 @@ impl Importer {
 
     /// Imports our own CSV like [`Importer::import`], and passes its quantities to `target`.
     ///
-    /// A missing column changes nothing. A row with a `version` is rejected if it would change something that was edited since.
+    /// A missing column changes nothing. A row with a `version` is rejected if it would change
+    /// something that was edited since.
     ///
     /// # Errors
     /// [`ImportError`] if the file, the database or `target` fails.

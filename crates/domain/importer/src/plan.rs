@@ -1,8 +1,9 @@
 //! The step between reading a file and writing the catalog.
 //!
-//! A reader turns the rows of one product into a [`Draft`], without looking at the catalog. The import loads the stored products that the
-//! draft names, and the draft plans its change from them, without I/O. If another client changes one of these products before the plan is
-//! written, the import loads it again and asks for a new plan.
+//! A reader turns the rows of one product into a [`Draft`], without looking at the catalog. The
+//! import loads the stored products that the draft names, and the draft plans its change from them,
+//! without I/O. If another client changes one of these products before the plan is written, the
+//! import loads it again and asks for a new plan.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -14,7 +15,8 @@ use crate::{BadLine, ImportTarget, StatedStock};
 
 /// What a file says about one product.
 pub(crate) trait Draft: Send + Sync + 'static {
-    /// Lists everything that can identify the product, and every slug and SKU that the plan may give it.
+    /// Lists everything that can identify the product, and every slug and SKU that the plan may
+    /// give it.
     fn keys(&self) -> Keys;
 
     /// Number of rows or variants, which bounds the length of a transaction.
@@ -90,9 +92,11 @@ impl Stored {
 pub struct Plan {
     /// Id of the stored product; `None` for a new one.
     pub product: Option<Uuid>,
-    /// Id of a product that the rows may describe under a new handle. It keeps selling in their place, so it is not missing.
+    /// Id of a product that the rows may describe under a new handle. It keeps selling in their
+    /// place, so it is not missing.
     pub twin: Option<Uuid>,
-    /// The product afterwards; `None` if nothing is to be written, for example because all rows were rejected.
+    /// The product afterwards; `None` if nothing is to be written, for example because all rows
+    /// were rejected.
     pub input: Option<ProductInput>,
     /// The accepted rows. Each counts once in the summary.
     pub rows: Vec<Row>,
@@ -126,11 +130,13 @@ pub struct Gallery {
     pub columns: ImageColumns,
 }
 
-/// The columns that make up the images of a product. Those that a file lacks must not change the stored images.
+/// The columns that make up the images of a product. Those that a file lacks must not change the
+/// stored images.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent flags")]
 pub struct ImageColumns {
-    /// Whether the file lists all images of the product. Otherwise it has only those of some variants, and removes no other.
+    /// Whether the file lists all images of the product. Otherwise it has only those of some
+    /// variants, and removes no other.
     pub has_gallery: bool,
     /// Whether it gives the order of the images.
     pub has_order: bool,

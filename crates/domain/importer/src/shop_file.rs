@@ -1,4 +1,5 @@
-//! CSV files: the product exports of Shopify and WooCommerce, Shopify's inventory export, and our own format.
+//! CSV files: the product exports of Shopify and WooCommerce, Shopify's inventory export, and our
+//! own format.
 
 mod columns;
 mod draft;
@@ -46,7 +47,8 @@ pub const BYTE_ORDER_MARK: &str = "\u{FEFF}";
 pub const DETECT_BYTES: usize = 64 * 1024;
 /// Largest number of images of a product that are read: the limit of Shopify.
 const MAX_GALLERY: usize = 250;
-/// Lines `kind: message` for the warnings about a file, and for those that depend on the stored products.
+/// Lines `kind: message` for the warnings about a file, and for those that depend on the stored
+/// products.
 const MESSAGES: [&str; 2] = [
     include_str!("shop_file/warnings.txt"),
     include_str!("import/warnings.txt"),
@@ -126,7 +128,8 @@ pub struct Report {
     pub first_rows: Vec<u32>,
     /// All columns.
     pub columns: Vec<Column>,
-    /// Headers of the metafields that have values and were imported as private attributes. Map them to show them to shoppers.
+    /// Headers of the metafields that have values and were imported as private attributes. Map them
+    /// to show them to shoppers.
     pub private_columns: Vec<String>,
     /// Values that were changed or dropped, by kind.
     pub warnings: Vec<Warning>,
@@ -166,10 +169,12 @@ impl Warning {
     }
 }
 
-/// Recognizes a file by its first [`DETECT_BYTES`]. Returns `None` if it is not CSV, so that it can be read as NDJSON.
+/// Recognizes a file by its first [`DETECT_BYTES`]. Returns `None` if it is not CSV, so that it can
+/// be read as NDJSON.
 ///
 /// # Errors
-/// [`ShopFileError::Invalid`] for a spreadsheet or an archive, and [`ShopFileError::Columns`] for CSV that fits no format.
+/// [`ShopFileError::Invalid`] for a spreadsheet or an archive, and [`ShopFileError::Columns`] for
+/// CSV that fits no format.
 pub fn detect(start: &[u8], mapping: &Mapping) -> Result<Option<Format>, ShopFileError> {
     Ok(table::header(start, Some(mapping))?.map(|header| header.columns.format))
 }
@@ -197,7 +202,8 @@ impl Warnings {
         }
     }
 
-    /// Adds the warnings of other rows. The example is the earlier one, because batches end in any order.
+    /// Adds the warnings of other rows. The example is the earlier one, because batches end in any
+    /// order.
     pub(crate) fn merge(&mut self, other: Self) {
         for (kind, mut warning) in other.0 {
             if let Some(known) = self.0.remove(kind) {

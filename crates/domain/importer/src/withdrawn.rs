@@ -1,7 +1,8 @@
 //! The note that a product or a variant is off sale only because a complete file lacked it.
 //!
-//! Edits outside of imports keep all notes. If a merchant publishes a withdrawn product and later archives it on purpose, the note is still
-//! there. It therefore holds the version of the last edit by an import, and any other edit makes it void.
+//! Edits outside of imports keep all notes. If a merchant publishes a withdrawn product and later
+//! archives it on purpose, the note is still there. It therefore holds the version of the last edit
+//! by an import, and any other edit makes it void.
 
 use stanchion_catalog::{Origin, Product, Status, Variant, Write};
 
@@ -24,7 +25,8 @@ fn is_valid(origin: &Origin, edited: i64) -> bool {
         .is_some_and(|note| note.parse() == Ok(edited))
 }
 
-/// Gives the version of an import's write to the new and the valid notes of what it edits, and removes the others.
+/// Gives the version of an import's write to the new and the valid notes of what it edits, and
+/// removes the others.
 pub(crate) fn renew(current: &Product, write: &mut Write) {
     let version = write.version;
     let renew = |origin: &mut Origin, is_off_sale: bool, stored: &Origin, edited: i64| {

@@ -25,24 +25,27 @@ pub struct Activity {
     pub errors_per_second: f64,
     /// Requests that load shedding or a mitigation rejected.
     pub shed_per_second: f64,
-    /// 95th percentile latency of the slowest route, accurate to within 19%; `null` if there were no requests. A percentile over all
-    /// requests would hide a slow route among the cached reads.
+    /// 95th percentile latency of the slowest route, accurate to within 19%; `null` if there were
+    /// no requests. A percentile over all requests would hide a slow route among the cached reads.
     pub p95_ms: Option<f64>,
-    /// Share of single-product reads that were not cache misses, from 0 to 1; `null` if there were no reads.
+    /// Share of single-product reads that were not cache misses, from 0 to 1; `null` if there were
+    /// no reads.
     pub cache_hit_ratio: Option<f64>,
     /// Number of waiting jobs in all queues; `null` if it was not measured.
     pub queue_depth: Option<f64>,
-    /// Share of its CPU cores that the busiest server has used, from 0 to 1; `null` if it was not measured. It is 0 outside Linux.
+    /// Share of its CPU cores that the busiest server has used, from 0 to 1; `null` if it was not
+    /// measured. It is 0 outside Linux.
     pub cpu_used_ratio: Option<f64>,
     /// Resident memory of the largest server in bytes; `null` if it was not measured.
     pub memory_bytes: Option<f64>,
-    /// Mean duration of the slowest SQL statement; `null` if none has run. A mean over all statements would hide it.
+    /// Mean duration of the slowest SQL statement; `null` if none has run. A mean over all
+    /// statements would hide it.
     pub statement_ms: Option<f64>,
 }
 
 impl Window {
-    /// Returns the activity of a service in the five minutes before `now`, oldest first. The newest slot is left out, because its
-    /// requests may not have been collected yet.
+    /// Returns the activity of a service in the five minutes before `now`, oldest first. The newest
+    /// slot is left out, because its requests may not have been collected yet.
     pub fn activity(&self, service: &Name, now: Micros) -> Vec<Activity> {
         let end = floor(now - SLOT, STEP);
         let point = |start| {
@@ -77,7 +80,8 @@ impl Window {
             .collect()
     }
 
-    /// Returns the highest value of a metric for each label. A sum would count a queue once for each server.
+    /// Returns the highest value of a metric for each label. A sum would count a queue once for
+    /// each server.
     fn highest(&self, service: &Name, metric: &str, period: &Period) -> BTreeMap<&str, f64> {
         let mut highest = BTreeMap::new();
         for (key, series) in self.series_of(service, metric) {

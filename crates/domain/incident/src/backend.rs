@@ -17,7 +17,8 @@ pub const MIGRATIONS: Migrations = migrations! {
     steps: ["0001_init"],
 };
 
-/// Topic of incidents in the change feed. Their states are `opened`, `mitigation_started`, `mitigation_ended` and `resolved`.
+/// Topic of incidents in the change feed. Their states are `opened`, `mitigation_started`,
+/// `mitigation_ended` and `resolved`.
 pub const TOPIC: &str = "incident";
 
 const LIST: &str = "SELECT id, incident FROM stanchion_incident.incidents WHERE id <= $1 ORDER BY id DESC LIMIT $2";
@@ -41,7 +42,8 @@ fn change(id: Uuid, event: &IncidentEvent) -> Option<Change> {
     })
 }
 
-/// Creates or replaces an incident, sends each announcement of its timeline once, and deletes incidents that are older than the newest 1,000.
+/// Creates or replaces an incident, sends each announcement of its timeline once, and deletes
+/// incidents that are older than the newest 1,000.
 pub async fn save(store: &Store, incident: &Incident) -> Result<(), StoreError> {
     let id = incident.id;
     let json = serde_json::to_string(incident).expect("all keys are strings");
@@ -97,7 +99,8 @@ pub async fn save(store: &Store, incident: &Incident) -> Result<(), StoreError> 
     Ok(())
 }
 
-/// Reads up to `limit` incidents, newest first, from the id `newest`. Incidents with values of a newer release are `None`.
+/// Reads up to `limit` incidents, newest first, from the id `newest`. Incidents with values of a
+/// newer release are `None`.
 pub async fn list(
     store: &Store,
     newest: Uuid,
@@ -111,8 +114,8 @@ pub async fn list(
     list.await
 }
 
-/// Acquires or extends the lease for automatic mitigations. Returns a fence that is greater than all earlier ones; `None` if another
-/// server holds the lease.
+/// Acquires or extends the lease for automatic mitigations. Returns a fence that is greater than
+/// all earlier ones; `None` if another server holds the lease.
 pub async fn acquire(
     store: &Store,
     holder: &str,

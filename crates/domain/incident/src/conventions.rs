@@ -85,12 +85,14 @@ const METRICS: &[(Quantity, &[&str])] = &[
     (Latency, &["http.server.request.duration", "http.server.duration", "rpc.server.duration", "rpc.server.call.duration"]),
 ];
 
-/// Columns of tables, and results of Prometheus queries. Other names with these words, such as `error_budget`, can mean anything.
+/// Columns of tables, and results of Prometheus queries. Other names with these words, such as
+/// `error_budget`, can mean anything.
 #[rustfmt::skip]
 const OUTCOMES: &[&str] = &["err", "error", "errors", "error_rate", "error_ratio", "availability", "success", "success_rate", "success_share", "failures_per_second"];
 
 impl Quantity {
-    /// Finds a metric by its name in OTLP or in Prometheus, or by its column in a table, such as `latency_p90`.
+    /// Finds a metric by its name in OTLP or in Prometheus, or by its column in a table, such as
+    /// `latency_p90`.
     pub(crate) fn of(metric: &str) -> Option<Self> {
         let suffixes = ["_total", "_sum", "_seconds", "_bytes", "_ratio"];
         let name = suffixes.iter().fold(metric, |name, suffix| {
@@ -111,7 +113,8 @@ impl Quantity {
         }
     }
 
-    /// Returns the name for readers and the unit of a metric; `None` if its unit is unknown, as in a table.
+    /// Returns the name for readers and the unit of a metric; `None` if its unit is unknown, as in
+    /// a table.
     pub(crate) fn title(metric: &str) -> Option<(&'static str, Unit)> {
         Some(match Self::of(metric)? {
             LoopShare => ("Event loop utilization", PERCENT),
@@ -137,7 +140,8 @@ impl Quantity {
     }
 }
 
-/// Returns the factor that converts a metric of the table to seconds, bytes or a share; 1 for other metrics.
+/// Returns the factor that converts a metric of the table to seconds, bytes or a share; 1 for other
+/// metrics.
 pub(crate) fn scale(metric: &str, unit: &str) -> f64 {
     match unit {
         _ if Quantity::of(metric).is_none() => 1.0,
@@ -152,8 +156,9 @@ pub(crate) fn scale(metric: &str, unit: &str) -> f64 {
     }
 }
 
-/// Whether an unknown metric seems to describe a resource. Such a change belongs to one service, while most others spread to its
-/// callers and callees. This helps to rank services, and never determines the kind of a cause.
+/// Whether an unknown metric seems to describe a resource. Such a change belongs to one service,
+/// while most others spread to its callers and callees. This helps to rank services, and never
+/// determines the kind of a cause.
 pub(crate) fn is_local(metric: &str) -> bool {
     let is_detail = [
         "system", "process", "cpython", "v8js", "nodejs", "jvm", "go", "dotnet",

@@ -1,23 +1,27 @@
 //! Detects lasting changes in an endpoint's latency and error ratio, and finds their onset.
 //!
-//! A fixed threshold does not fit every endpoint, and it cannot tell a pause from an outage. Suppose that an endpoint usually has a
-//! p95 of 30 ms. One slow checkpoint raises it to 300 ms for a few seconds, which should not open an incident. A bad query plan
-//! raises it to 90 ms and keeps it there, which should. The runbook also needs to know when that began, because it compares the
+//! A fixed threshold does not fit every endpoint, and it cannot tell a pause from an outage.
+//! Suppose that an endpoint usually has a p95 of 30 ms. One slow checkpoint raises it to 300 ms for
+//! a few seconds, which should not open an incident. A bad query plan raises it to 90 ms and keeps
+//! it there, which should. The runbook also needs to know when that began, because it compares the
 //! telemetry before and after the onset.
 //!
 //! For latency, the detector works in three steps:
 //!
-//! 1. It merges the window's time slots into samples with a minimum number of requests, so that a quiet endpoint gets longer samples
-//!    than a busy one.
-//! 2. It finds the split that best divides the samples into a low and a high p95. This is the candidate for the onset.
-//! 3. It confirms the split. The p95 must have doubled and risen by [`Detector::min_shift`], which means 60 ms in the example. About
-//!    four fifths of the later samples must reach that level, and so must the median of the last three. A G-test on the share of slow
-//!    requests then rules out chance. The query plan passes these checks, and the checkpoint is too short for them.
+//! 1. It merges the window's time slots into samples with a minimum number of requests, so that a
+//!    quiet endpoint gets longer samples than a busy one.
+//! 2. It finds the split that best divides the samples into a low and a high p95. This is the
+//!    candidate for the onset.
+//! 3. It confirms the split. The p95 must have doubled and risen by [`Detector::min_shift`], which
+//!    means 60 ms in the example. About four fifths of the later samples must reach that level, and
+//!    so must the median of the last three. A G-test on the share of slow requests then rules out
+//!    chance. The query plan passes these checks, and the checkpoint is too short for them.
 //!
-//! Failures need not change the p95, and latency that flaps between normal and slow never stays high. If there is no lasting shift,
-//! the detector therefore looks for a change point in the share of each kind of error, and then in the share of very slow requests.
-//! That rise must last for [`MIN_DURATION`] and show in each third of the time since its onset, so that a single burst does not count.
-//! Finally, [`absence`] looks for requests and messages that have stopped.
+//! Failures need not change the p95, and latency that flaps between normal and slow never stays
+//! high. If there is no lasting shift, the detector therefore looks for a change point in the share
+//! of each kind of error, and then in the share of very slow requests. That rise must last for
+//! [`MIN_DURATION`] and show in each third of the time since its onset, so that a single burst does
+//! not count. Finally, [`absence`] looks for requests and messages that have stopped.
 
 mod absence;
 mod symptom;
@@ -34,7 +38,8 @@ pub(crate) const MIN_POINTS: usize = 10;
 /// Largest numbers of points before and after a change.
 const MAX_BEFORE: usize = 60;
 const MAX_AFTER: usize = 30;
-/// Smallest numbers of requests in a point. Small points are fast. Large points show a shift that affects few requests.
+/// Smallest numbers of requests in a point. Small points are fast. Large points show a shift that
+/// affects few requests.
 const RESOLUTIONS: [f64; 2] = [5.0, 50.0];
 /// Smallest factor of a shift.
 pub(crate) const MIN_FACTOR: f64 = 2.0;
@@ -46,7 +51,8 @@ pub(crate) const FAILURE_COST: f64 = 1e6;
 pub(crate) const MIN_LIKELIHOOD: f64 = 12.0;
 /// Smallest shift of the waiting time of jobs.
 const MIN_QUEUE_SHIFT: Micros = 2 * SECOND;
-/// Shortest duration of errors, of flapping latency and of a silence. A restart or a single pause is shorter.
+/// Shortest duration of errors, of flapping latency and of a silence. A restart or a single pause
+/// is shorter.
 pub(crate) const MIN_DURATION: Micros = 20 * SECOND;
 /// Largest number of slots with requests after the onset of errors or of flapping latency.
 const MAX_SLOTS_AFTER: usize = 90;
@@ -54,15 +60,18 @@ const MAX_SLOTS_AFTER: usize = 90;
 pub(crate) const MIN_BAD_SLOTS: usize = 9;
 /// Smallest number of requests in the baseline of a silence or of an alert.
 pub(crate) const MIN_REQUESTS: f64 = 20.0;
-/// Smallest increases of the error ratio, of the share of 4xx responses, and of the share of very slow requests.
+/// Smallest increases of the error ratio, of the share of 4xx responses, and of the share of very
+/// slow requests.
 pub(crate) const MIN_ERRORS: f64 = 0.05;
 pub(crate) const MIN_CLIENT_ERRORS: f64 = 0.25;
 const MIN_FLAPPING: f64 = 0.1;
 
-/// Detector for a p95 that has at least doubled, for a rising error ratio, and for flapping latency.
+/// Detector for a p95 that has at least doubled, for a rising error ratio, and for flapping
+/// latency.
 ///
-/// It finds the least-squares change point of the logarithm of the p95. A G-test on the share of slow requests confirms it. For
-/// errors and flapping latency, it finds the most likely change point of a binomial share, and confirms it in each third of the rest.
+/// It finds the least-squares change point of the logarithm of the p95. A G-test on the share of
+/// slow requests confirms it. For errors and flapping latency, it finds the most likely change
+/// point of a binomial share, and confirms it in each third of the rest.
 #[derive(Clone, Copy, Debug)]
 pub struct Detector {
     /// Smallest increase of the p95.
@@ -82,8 +91,8 @@ struct Sample {
 }
 
 impl Detector {
-    /// Finds the shifts that last until the end of a period. The endpoint with the most additional time is first, and a failure counts
-    /// as one second.
+    /// Finds the shifts that last until the end of a period. The endpoint with the most additional
+    /// time is first, and a failure counts as one second.
     pub fn shifts(self, window: &Window, period: &Period) -> Vec<Question> {
         let services = window.services().into_iter();
         ranked(services.flat_map(|service| self.shifts_in(window, service, period)))
@@ -144,7 +153,8 @@ pub(crate) fn ranked(shifts: impl IntoIterator<Item = (f64, Question)>) -> Vec<Q
     shifts.into_iter().map(|(_, question)| question).collect()
 }
 
-/// Returns the baseline before a rise of failed or of very slow requests, and their additional time.
+/// Returns the baseline before a rise of failed or of very slow requests, and their additional
+/// time.
 fn errors_or_flapping(
     endpoint: &Endpoint,
     period: &Period,
@@ -173,9 +183,11 @@ fn errors_or_flapping(
         .or_else(|| rise(&slots, MIN_FLAPPING, slow, very_slow))
 }
 
-/// Returns the baseline before a share of bad requests has doubled and risen by `min_rise`, and their number times `cost`.
+/// Returns the baseline before a share of bad requests has doubled and risen by `min_rise`, and
+/// their number times `cost`.
 ///
-/// The rise must show in each third of the time since its onset, and in the last slots. One burst, or two distant ones, do not count.
+/// The rise must show in each third of the time since its onset, and in the last slots. One burst,
+/// or two distant ones, do not count.
 fn rise(
     slots: &[(&Micros, &Sketch)],
     min_rise: f64,
@@ -212,7 +224,8 @@ fn rise(
     is_confirmed.then_some((start..onset, new.events * cost))
 }
 
-/// Merges the newest slots into samples with at least this number of requests. The oldest sample is first.
+/// Merges the newest slots into samples with at least this number of requests. The oldest sample is
+/// first.
 fn samples(endpoint: &Endpoint, period: &Period, requests: f64) -> Vec<Sample> {
     let mut samples = Vec::new();
     let mut sketch = Sketch::default();
@@ -233,7 +246,8 @@ fn samples(endpoint: &Endpoint, period: &Period, requests: f64) -> Vec<Sample> {
     samples
 }
 
-/// Returns the baseline before a confirmed change, and the additional time of the requests after it.
+/// Returns the baseline before a confirmed change, and the additional time of the requests after
+/// it.
 fn change(samples: &[Sample], min_shift: f64) -> Option<(Period, f64)> {
     let levels: Vec<f64> = samples.iter().map(|sample| sample.sketch.p95()).collect();
     let split = best_split(&levels, min_shift)?;
@@ -262,7 +276,8 @@ fn change(samples: &[Sample], min_shift: f64) -> Option<(Period, f64)> {
 
 /// Merges the two fifths of the samples with the fewest slow requests.
 ///
-/// One outlier can raise the p95 of a sample. Such samples before or after a short spike would make it look like a lasting shift.
+/// One outlier can raise the p95 of a sample. Such samples before or after a short spike would make
+/// it look like a lasting shift.
 fn fastest_period(samples: &[Sample], slow: f64) -> Sketch {
     let share = |sketch: &Sketch| sketch.slower_than(slow) / sketch.admitted();
     let mut sketches: Vec<_> = samples.iter().map(|sample| &sample.sketch).collect();
@@ -270,7 +285,8 @@ fn fastest_period(samples: &[Sample], slow: f64) -> Sketch {
     Sketch::sum(sketches.into_iter().take(samples.len() * 2 / 5))
 }
 
-/// Returns the number of levels before the most significant increase. Changes far below `min_shift` have little influence.
+/// Returns the number of levels before the most significant increase. Changes far below `min_shift`
+/// have little influence.
 fn best_split(levels: &[f64], min_shift: f64) -> Option<usize> {
     let logarithms: Vec<_> = levels
         .iter()
@@ -287,7 +303,8 @@ pub(crate) fn cost(requests: &Sketch) -> f64 {
     requests.p95() + FAILURE_COST * shares.iter().sum::<f64>()
 }
 
-/// Returns the time before `latest` at which an endpoint has most likely become slower or begun to fail. It need not be significant.
+/// Returns the time before `latest` at which an endpoint has most likely become slower or begun to
+/// fail. It need not be significant.
 pub(crate) fn likely_onset(endpoint: &Endpoint, period: &Period, latest: Micros) -> Option<Micros> {
     let slots = within(&endpoint.slots, period).filter(|(_, sketch)| sketch.admitted() > 0.0);
     let (starts, levels): (Vec<Micros>, Vec<_>) =

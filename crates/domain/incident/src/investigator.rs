@@ -34,7 +34,8 @@ pub struct InvestigatorConfig {
     pub detector: Detector,
     /// Service level objective of each service.
     pub slo: Slo,
-    /// Kinds of mitigations that start without an operator. They need a window from [`Window::with_trusted_copy`].
+    /// Kinds of mitigations that start without an operator. They need a window from
+    /// [`Window::with_trusted_copy`].
     pub auto: Vec<SuggestionKind>,
     /// Largest share of each class of traffic that an automatic mitigation may affect, from 0 to 1.
     pub max_share: f64,
@@ -58,7 +59,8 @@ impl InvestigatorConfig {
         }
     }
 
-    /// Whether the shifts of a service are detected and investigated in the trusted copy of the window.
+    /// Whether the shifts of a service are detected and investigated in the trusted copy of the
+    /// window.
     fn trusts(&self, window: &Window, service: &Name) -> bool {
         window.trusted.is_some() && *service == self.service
     }
@@ -151,7 +153,8 @@ impl Investigator {
             let config = &self.config;
             let service = question.endpoint.as_ref().map(|endpoint| &endpoint.service);
             let is_trusted = service.is_some_and(|service| config.trusts(window, service));
-            // An incident that another sender has opened must not keep this shift from its mitigation.
+            // An incident that another sender has opened must not keep this shift from its
+            // mitigation.
             let mut open = self
                 .cases
                 .iter_mut()
@@ -194,7 +197,8 @@ impl Investigator {
         commands
     }
 
-    /// Adds a new case, or merges it into the incident of the same problem. Returns the incident, and whether it was not open before.
+    /// Adds a new case, or merges it into the incident of the same problem. Returns the incident,
+    /// and whether it was not open before.
     fn admit(&mut self, window: &Window, new: Case, now: Micros) -> (Uuid, bool) {
         let Some(known) = self
             .cases
@@ -210,12 +214,14 @@ impl Investigator {
         (known.incident.id, !was_open)
     }
 
-    /// Makes the next fault a new incident even if it looks like a relapse, as a repeated drill does.
+    /// Makes the next fault a new incident even if it looks like a relapse, as a repeated drill
+    /// does.
     pub fn expect_new_fault(&mut self) {
         self.cases.iter_mut().for_each(Case::rule_out_relapse);
     }
 
-    /// Whether a service can have another open incident. Other services cannot take the room of the own one.
+    /// Whether a service can have another open incident. Other services cannot take the room of the
+    /// own one.
     fn has_room(&self, service: &Name) -> bool {
         let open = self.cases.iter().filter(|case| case.is_open());
         let services = open.map(|case| &case.endpoint.service);
@@ -280,7 +286,8 @@ impl Investigator {
         self.cases.iter().map(|case| &case.incident)
     }
 
-    /// Returns the burn rates for one hour, six hours and three days of each service. The own service is first.
+    /// Returns the burn rates for one hour, six hours and three days of each service. The own
+    /// service is first.
     pub fn burn_rates(&self, now: Micros) -> Vec<BurnRate> {
         let mut services: Vec<_> = self.services.iter().collect();
         services.sort_by_key(|(service, _)| **service != self.config.service);

@@ -1,4 +1,5 @@
-//! The runbook: compares an incident with its baseline. [`finding`] explains how the steps lead to a cause.
+//! The runbook: compares an incident with its baseline. [`finding`] explains how the steps lead to
+//! a cause.
 
 mod budget;
 mod charts;
@@ -42,7 +43,8 @@ pub(crate) use scope::slow_feature;
 pub(crate) const MIN_TRACES: usize = 10;
 const MAX_SERVICES: usize = 10;
 const MAX_OTHER_WAITS: usize = 3;
-/// Bounds of [`Context::lacks_cpu`]: the threads that wait for a CPU, and the share of the CPUs that the server uses.
+/// Bounds of [`Context::lacks_cpu`]: the threads that wait for a CPU, and the share of the CPUs
+/// that the server uses.
 const MIN_WAITING_THREADS: f64 = 1.0;
 const MAX_OWN_CPU: f64 = 0.5;
 
@@ -92,7 +94,8 @@ impl Observation {
         matches!(&self.measure, Some(Measure::Series(key)) if measure::title(&key.metric).0 == &*key.metric)
     }
 
-    /// Whether the process stands still at times. A blocked event loop does so without naming a cause.
+    /// Whether the process stands still at times. A blocked event loop does so without naming a
+    /// cause.
     fn stalls_process(&self) -> bool {
         self.is_label && (self.kind.is_in_process() || self.kind == CauseKind::RelatedChange)
     }
@@ -140,13 +143,15 @@ impl<'a> Context<'a> {
         self.window.series_of(service, SWITCH).next().is_some()
     }
 
-    /// Whether other processes take the CPUs from a Stanchion server during the incident, so that it waits although it uses little itself.
+    /// Whether other processes take the CPUs from a Stanchion server during the incident, so that
+    /// it waits although it uses little itself.
     fn lacks_cpu(&self, service: &Name) -> bool {
         self.level(service, CPU_WAIT) >= MIN_WAITING_THREADS
             && self.level(service, CPU) < MAX_OWN_CPU
     }
 
-    /// Returns the median of a metric during the incident, on the instance where it is highest; 0 if it is unknown.
+    /// Returns the median of a metric during the incident, on the instance where it is highest; 0
+    /// if it is unknown.
     fn level(&self, service: &Name, metric: &str) -> f64 {
         self.window
             .series_of(service, metric)
@@ -158,7 +163,8 @@ impl<'a> Context<'a> {
         self.traces.iter().all(|traces| traces.len() >= MIN_TRACES)
     }
 
-    /// Whether there are enough traces of requests to show the symptoms, so that metrics need not replace them.
+    /// Whether there are enough traces of requests to show the symptoms, so that metrics need not
+    /// replace them.
     fn has_requests(&self) -> bool {
         !self.window.endpoints.is_empty() && self.has_traces()
     }
@@ -173,8 +179,9 @@ impl<'a> Context<'a> {
         spans.map(|span| &span.operation.service).collect()
     }
 
-    /// Compares the requests of all services that share traces with the endpoint, because its callers and its neighbors can show
-    /// the cause. The jobs of Stanchion and its requests do not share traces, so only one of the two is compared.
+    /// Compares the requests of all services that share traces with the endpoint, because its
+    /// callers and its neighbors can show the cause. The jobs of Stanchion and its requests do not
+    /// share traces, so only one of the two is compared.
     fn budget(&self) -> Budget<'a> {
         let window = self.window;
         let endpoint = self.question.endpoint.as_ref();
@@ -229,7 +236,8 @@ pub fn investigate(window: &Window, question: &Question, slo: Slo) -> Incident {
     run(&Context::new(window, question), slo).0
 }
 
-/// Rates an onset: by the significance of its main symptom in the traces, and else by the surprise of the metrics and logs.
+/// Rates an onset: by the significance of its main symptom in the traces, and else by the surprise
+/// of the metrics and logs.
 pub(crate) fn rate_onset(window: &Window, question: &Question) -> (f64, f64) {
     let context = Context::new(window, question);
     let budget = context.budget();
@@ -238,10 +246,11 @@ pub(crate) fn rate_onset(window: &Window, question: &Question) -> (f64, f64) {
     (symptom, analysis.surprise)
 }
 
-/// Returns a later onset if the metric that shows the cause changes only then, because a cause does not follow its effects.
+/// Returns a later onset if the metric that shows the cause changes only then, because a cause does
+/// not follow its effects.
 ///
-/// For example, a disk is slow for ten seconds, and a flood of requests begins shortly afterwards. The latency alone suggests one fault
-/// that began with the disk.
+/// For example, a disk is slow for ten seconds, and a flood of requests begins shortly afterwards.
+/// The latency alone suggests one fault that began with the disk.
 pub(crate) fn onset_of_cause(
     window: &Window,
     question: &Question,
@@ -428,7 +437,8 @@ fn limitations(context: &Context<'_>, budget: &Budget<'_>) -> Vec<String> {
 fn steps(context: &Context<'_>, observations: &[Observation]) -> Vec<RunbookResult> {
     use RunbookStep::*;
     let result = |step| {
-        // Metrics without a known meaning have no name and no unit for readers, and many of them change in any incident.
+        // Metrics without a known meaning have no name and no unit for readers, and many of them
+        // change in any incident.
         let is_shown = |observation: &&Observation| {
             observation.step == step && !(observation.is_unknown() && context.has_requests())
         };

@@ -1,7 +1,8 @@
 //! Removes credentials and personal data from error messages and log lines.
 //!
-//! Error messages often quote their input: a connection string, a header, the row that violates a constraint. A report is read by more
-//! people than the logs, and is kept for longer. No filter can recognize every secret, so this one looks for the usual forms.
+//! Error messages often quote their input: a connection string, a header, the row that violates a
+//! constraint. A report is read by more people than the logs, and is kept for longer. No filter can
+//! recognize every secret, so this one looks for the usual forms.
 
 use crate::Name;
 use crate::signals::has_word;
@@ -21,14 +22,16 @@ const CREDENTIALS: &[&str] = &[
 const PHRASES: &[&str] = &[
     "bearer", "basic", "identified by", "password is", "token is", "secret is", "key is", "AUTH", "PASSWORD", "--password", "--token", "-p", "-u",
 ];
-/// Length from which a mix of letters and digits can be a token, and number of digits of a card or phone number.
+/// Length from which a mix of letters and digits can be a token, and number of digits of a card or
+/// phone number.
 const TOKEN_LENGTH: usize = 16;
 const LONG_NUMBER: usize = 11;
 /// Smallest number of digits of a phone number with a country code.
 const PHONE_NUMBER: usize = 9;
 
-/// Returns the text without the values of credentials, without quoted values that are no identifiers, and without email addresses,
-/// tokens and long numbers. URLs keep only their host and path.
+/// Returns the text without the values of credentials, without quoted values that are no
+/// identifiers, and without email addresses, tokens and long numbers. URLs keep only their host and
+/// path.
 pub(crate) fn without_secrets(text: &str) -> Name {
     let mut kept = String::new();
     let mut rest = &text[..text.floor_char_boundary(MAX_BYTES)];
@@ -41,7 +44,8 @@ pub(crate) fn without_secrets(text: &str) -> Name {
                 let (inner, after) = tail.split_once(next).unwrap_or((tail, ""));
                 let value = match next {
                     _ if is_credential => REMOVED.into(),
-                    // Double quotes also enclose the fields of structured logs, which can be whole sentences.
+                    // Double quotes also enclose the fields of structured logs, which can be whole
+                    // sentences.
                     '"' if kept.ends_with(['=', ':']) => without_secrets(inner),
                     _ if inner
                         .chars()
@@ -116,7 +120,8 @@ fn after_spaced_number(text: &str) -> Option<&str> {
     (is_long && number.contains(' ')).then(|| &text[number.len()..])
 }
 
-/// Returns the text after a phone number that starts with its country code. A leading zero belongs to a time zone.
+/// Returns the text after a phone number that starts with its country code. A leading zero belongs
+/// to a time zone.
 fn after_phone_number(text: &str) -> Option<&str> {
     let after = text.trim_start_matches(|c: char| c.is_ascii_digit() || " -./()".contains(c));
     let number = text[..text.len() - after.len()].trim_end_matches(|c: char| !c.is_ascii_digit());
@@ -124,7 +129,8 @@ fn after_phone_number(text: &str) -> Option<&str> {
     (is_long && !number.starts_with('0')).then(|| &text[number.len()..])
 }
 
-/// Whether the text ends with one of the [`PHRASES`], or with the name of a credential and `=`, `:`, `=>` or the end of its tag.
+/// Whether the text ends with one of the [`PHRASES`], or with the name of a credential and `=`,
+/// `:`, `=>` or the end of its tag.
 fn follows_credential(text: &str) -> bool {
     let trimmed = text.trim_end();
     let name = trimmed.trim_end_matches(['=', ':', '>', '"', '\'', ' ']);

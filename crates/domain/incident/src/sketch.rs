@@ -1,4 +1,5 @@
-//! Latency distribution with logarithmic buckets: DDSketch (Masson, Rim and Lee, VLDB 2019) with weighted counts.
+//! Latency distribution with logarithmic buckets: DDSketch (Masson, Rim and Lee, VLDB 2019) with
+//! weighted counts.
 
 use stanchion_kernel::sampling::{PER_OCTAVE, bucket};
 
@@ -68,7 +69,8 @@ impl Sketch {
         )
     }
 
-    /// Returns the failures among the admitted requests. A rejection is deliberate, and therefore not an error.
+    /// Returns the failures among the admitted requests. A rejection is deliberate, and therefore
+    /// not an error.
     pub(crate) fn errors(&self) -> Share {
         self.share(Outcome::Failure)
     }

@@ -49,7 +49,8 @@ impl Share {
         ratio(self.events, self.trials)
     }
 
-    /// Returns the log-likelihood ratio for a higher probability than in `lower` (half the statistic of the G-test).
+    /// Returns the log-likelihood ratio for a higher probability than in `lower` (half the
+    /// statistic of the G-test).
     pub(crate) fn exceeds(self, lower: Self) -> f64 {
         let pooled = self.plus(lower);
         if self.value() > lower.value() {
@@ -82,7 +83,8 @@ pub(crate) fn weighted_quantile(mut values: Vec<(f64, f64)>, quantile: f64) -> f
         .map_or(0.0, |(value, _)| *value)
 }
 
-/// Returns the index at which the mean of a series rises most significantly by least squares, and the size of that step.
+/// Returns the index at which the mean of a series rises most significantly by least squares, and
+/// the size of that step.
 pub(crate) fn change_point(values: &[f64], splits: Range<usize>) -> Option<(usize, f64)> {
     let mut sums = vec![0.0];
     for (index, value) in values.iter().enumerate() {
@@ -108,7 +110,8 @@ pub(crate) fn ratio(dividend: f64, divisor: f64) -> f64 {
     }
 }
 
-/// Formats a number with three significant digits, but at most two decimals. Large numbers get the prefix k, M or G.
+/// Formats a number with three significant digits, but at most two decimals. Large numbers get the
+/// prefix k, M or G.
 pub(crate) fn number(value: f64) -> String {
     for (limit, size, prefix) in [(1e9, 1e9, "G"), (1e6, 1e6, "M"), (1e5, 1e3, "k")] {
         if (limit..1e12).contains(&value.abs()) {

@@ -21,7 +21,8 @@ use reach::{Reach, class_of};
 /// Class with the reservations, and class that needs no database.
 const SALES: &str = "sales";
 const SEARCHES: &str = "searches";
-/// Switches that a suggestion may turn off. Without them the shop still sells, and no safeguard such as `read-only` is lifted.
+/// Switches that a suggestion may turn off. Without them the shop still sells, and no safeguard
+/// such as `read-only` is lifted.
 const FEATURES: [&str; 4] = ["search", "sort-popular", "renditions", "imports"];
 /// Smallest share of the time of all requests for which the shedding of a class is a real relief.
 const MIN_LOAD: f64 = 0.1;
@@ -54,7 +55,8 @@ impl TrafficClass {
 /// Kind, target and requests per second of all servers.
 type Choice = (SuggestionKind, String, f64);
 
-/// Returns a mitigation with its guardrails; `None` if no mitigation of the server addresses the cause.
+/// Returns a mitigation with its guardrails; `None` if no mitigation of the server addresses the
+/// cause.
 pub(crate) fn suggest(
     context: &Context<'_>,
     cause: &IncidentCause,
@@ -108,7 +110,8 @@ pub(crate) fn suggest(
     Some((suggestion, guardrails))
 }
 
-/// Replaces a mitigation that affects all callers by a limit on the few that cause the load, if there are any.
+/// Replaces a mitigation that affects all callers by a limit on the few that cause the load, if
+/// there are any.
 fn narrow(reach: &Reach<'_>, broad: Choice) -> Choice {
     let Some(limit) = callers::limit_callers(reach, &broad) else {
         return broad;
@@ -157,7 +160,8 @@ fn choose(
         }),
         ColdCache | NetworkDelay => Some((SuggestionKind::Degrade, "stale-reads".to_owned(), 0.0)),
         SlowStatement | Slowdown | SlowDependency | RepeatedCalls => feature(),
-        // Other routes do not hold the lock or fill the queue, and a limit on sales would also reject the buyers of other SKUs.
+        // Other routes do not hold the lock or fill the queue, and a limit on sales would also
+        // reject the buyers of other SKUs.
         LockPileUp | Queueing => feature().or_else(|| slow_route().filter(no_sale)),
         PoolExhaustion | CpuLoad | MemoryPressure | IoSaturation => feature()
             .or_else(|| shed_streams(context, service))
@@ -168,7 +172,8 @@ fn choose(
     }
 }
 
-/// Rejects the least important class if more imports and exports run than before. They are few and long, so that any rate admits them.
+/// Rejects the least important class if more imports and exports run than before. They are few and
+/// long, so that any rate admits them.
 fn shed_streams(context: &Context<'_>, service: &Name) -> Option<Choice> {
     let [old, new] = [&context.rate_baseline(), &context.question.incident].map(|period| {
         let servers = context.window.series_of(service, STREAMS);
@@ -179,7 +184,8 @@ fn shed_streams(context: &Context<'_>, service: &Name) -> Option<Choice> {
     (new > old).then(|| (SuggestionKind::Shed, "class:bulk".to_owned(), 0.0))
 }
 
-/// Limits a class other than sales to half of its usual rate: the least important one with a real load, or else the busiest one.
+/// Limits a class other than sales to half of its usual rate: the least important one with a real
+/// load, or else the busiest one.
 fn shed_class(
     context: &Context<'_>,
     service: &Name,
@@ -237,8 +243,8 @@ mod tests {
     use super::*;
     use crate::{Point, Question, SECOND, SeriesKey, Span, Value, WindowConfig};
 
-    /// Returns the target for slow sales, if each class has one route with these requests per second, and with the numbers of exports
-    /// before and after the onset.
+    /// Returns the target for slow sales, if each class has one route with these requests per
+    /// second, and with the numbers of exports before and after the onset.
     fn target(kind: CauseKind, rates: [i64; 5], exports: [i8; 2]) -> Option<String> {
         let mut classes = Vec::new();
         let mut window = Window::new(WindowConfig::default());

@@ -24,12 +24,14 @@ const SPARE_JOBS: f64 = 20.0;
 pub(crate) struct Limits {
     p95: f64,
     errors: f64,
-    /// Symptom of the incident. It decides which errors count, and whether a period without requests is normal.
+    /// Symptom of the incident. It decides which errors count, and whether a period without
+    /// requests is normal.
     symptom: Symptom,
 }
 
 impl Limits {
-    /// An alert can open an incident for a change within the usual tolerance. The symptom must then also shrink by half.
+    /// An alert can open an incident for a change within the usual tolerance. The symptom must then
+    /// also shrink by half.
     pub(crate) fn new(window: &Window, shift: &Question, endpoint: &Operation, p95: f64) -> Self {
         let [old, new] = window.latencies(endpoint, shift);
         let symptom = Symptom::of(window, shift);
@@ -126,8 +128,9 @@ impl Baseline {
 
     /// Checks that the measure of the cause has come at least halfway back to its baseline.
     ///
-    /// There is no check if its series has ended, as that of a replaced instance does. Nor is there one if its mean was no worse during
-    /// the incident, for example after a spike in the baseline. A wait would otherwise have to rise again before the incident could end.
+    /// There is no check if its series has ended, as that of a replaced instance does. Nor is there
+    /// one if its mean was no worse during the incident, for example after a spike in the baseline.
+    /// A wait would otherwise have to rise again before the incident could end.
     fn check_cause(&self, window: &Window, period: &Period) -> Option<RecoveryCheck> {
         let (measure, before, during) = self.cause.as_ref()?;
         let value = measure.value(window, period)?;
@@ -199,8 +202,9 @@ fn intervals(period: &Period) -> impl Iterator<Item = Period> {
     starts.map(|start| start..(start + INTERVAL).min(period.end))
 }
 
-/// Returns the goodput that a recovery must reach. A surge can begin well before it slows anything down, for example while it fills a
-/// queue. The end of the baseline then has requests that never return, so a lower rate at its start counts instead.
+/// Returns the goodput that a recovery must reach. A surge can begin well before it slows anything
+/// down, for example while it fills a queue. The end of the baseline then has requests that never
+/// return, so a lower rate at its start counts instead.
 fn usual_goodput(window: &Window, service: &Name, baseline: &Period) -> f64 {
     let start = baseline.start..baseline.end.min(baseline.start + 2 * INTERVAL);
     let [early, whole] = [&start, baseline].map(|period| window.goodput(service, period));

@@ -40,7 +40,8 @@ const COARSE_SLOT: Micros = 10 * SECOND;
 const MAX_LEAD: Micros = 60 * SECOND;
 /// Largest weight of a sample.
 const MAX_WEIGHT: f32 = 1e7;
-/// Parts of the memory limit that allow one more endpoint, series and log template. One service can have half of each.
+/// Parts of the memory limit that allow one more endpoint, series and log template. One service can
+/// have half of each.
 const ENDPOINT_BYTES: usize = 512 << 10;
 const SERIES_BYTES: usize = 64 << 10;
 const TEMPLATE_BYTES: usize = 128 << 10;
@@ -50,9 +51,11 @@ const TEMPLATE_BYTES: usize = 128 << 10;
 pub struct WindowConfig {
     /// Age after which [`Window::advance`] removes telemetry.
     pub retention: Micros,
-    /// Approximate memory limit. Traces get one half. The other half determines the number of endpoints, series and log templates.
+    /// Approximate memory limit. Traces get one half. The other half determines the number of
+    /// endpoints, series and log templates.
     pub max_bytes: usize,
-    /// Endpoints that are not watched, as `NAME` or `SERVICE:NAME`. A final `*` matches any rest. Their spans stay in the traces.
+    /// Endpoints that are not watched, as `NAME` or `SERVICE:NAME`. A final `*` matches any rest.
+    /// Their spans stay in the traces.
     pub excluded: Vec<String>,
 }
 
@@ -154,8 +157,9 @@ impl Window {
         }
     }
 
-    /// Creates a window that can justify automatic mitigations. It keeps the telemetry from [`Window::add_own`] a second time, within
-    /// the same bounds, so that other senders can neither add to it nor displace a part of it.
+    /// Creates a window that can justify automatic mitigations. It keeps the telemetry from
+    /// [`Window::add_own`] a second time, within the same bounds, so that other senders can neither
+    /// add to it nor displace a part of it.
     pub fn with_trusted_copy(config: WindowConfig) -> Self {
         Self {
             trusted: Some(Box::new(Self::new(config.clone()))),
@@ -176,8 +180,8 @@ impl Window {
         self.add_within(batch, false, &TraceKeys::default())
     }
 
-    /// Adds the telemetry of this process or of an authenticated peer. It has a reserve of endpoints, series and templates, so that
-    /// other senders cannot displace it.
+    /// Adds the telemetry of this process or of an authenticated peer. It has a reserve of
+    /// endpoints, series and templates, so that other senders cannot displace it.
     pub fn add_own(&mut self, batch: Batch) -> BTreeMap<Defect, u64> {
         if let Some(trusted) = &mut self.trusted {
             trusted.add_within(batch.clone(), true, &TraceKeys::by_request(&batch.spans));
@@ -193,7 +197,8 @@ impl Window {
     ) -> BTreeMap<Defect, u64> {
         let bytes = self.config.max_bytes + if is_own { 32 << 20 } else { 0 };
         let mut results = Vec::new();
-        // A request is counted with its calls, and a message with its publisher, so these come first.
+        // A request is counted with its calls, and a message with its publisher, so these come
+        // first.
         batch
             .spans
             .sort_by_key(|span| (span.is_endpoint(), span.publisher.is_some()));
@@ -217,7 +222,8 @@ impl Window {
         defects
     }
 
-    /// Drops an item that no finding needs. The counts are corrected in advance, so that it is no loss.
+    /// Drops an item that no finding needs. The counts are corrected in advance, so that it is no
+    /// loss.
     fn surplus(&mut self) -> Defect {
         self.losses = (self.losses.0 - 1.0, self.losses.1 - 1.0);
         Defect::OverLimit
@@ -279,7 +285,8 @@ impl Window {
         self.traces.add_span(key, span)
     }
 
-    /// Returns the duration of a request without the idle time of a consumer, and its outcome with the failures that it hides.
+    /// Returns the duration of a request without the idle time of a consumer, and its outcome with
+    /// the failures that it hides.
     fn as_served(&self, key: u128, request: &Span, is_own: bool) -> (Micros, Outcome) {
         let mut duration = request.duration;
         let mut outcome = request.outcome;
@@ -302,8 +309,8 @@ impl Window {
         (duration, outcome)
     }
 
-    /// Evicts the least used endpoint if a new one exceeds a limit, so that names that occur once displace only each other.
-    /// Returns whether it has done so.
+    /// Evicts the least used endpoint if a new one exceeds a limit, so that names that occur once
+    /// displace only each other. Returns whether it has done so.
     fn make_room(&mut self, new: &Operation, max_endpoints: usize) -> Result<bool, Defect> {
         if self.endpoints.contains_key(new) {
             return Ok(false);

@@ -6,16 +6,19 @@
 //! because counting it in both would start workers for it twice.
 //!
 //! * **Scaling up** is immediate.
-//! * **Scaling down** waits until the demand plus some headroom was lower for a while. A short lull therefore stops no worker,
-//!   and a demand that varies around an integer does not start and stop the same worker again and again.
+//! * **Scaling down** waits until the demand plus some headroom was lower for a while. A short lull
+//!   therefore stops no worker, and a demand that varies around an integer does not start and stop
+//!   the same worker again and again.
 //! * **Running jobs keep their workers.** Once all long jobs have started, the formula asks for no
 //!   workers for them. The demand therefore never drops below the number of running jobs, because
 //!   stopping their workers would interrupt them.
-//! * **Idle queues need no worker.** The average arrival rate never reaches 0, so it is ignored once the queues have been unused
-//!   for a while.
-//! * **Blocked jobs** count like the backlog, but only as far as their concurrency keys let them run. 4,000 jobs of 40 keys with
-//!   a limit of two each need up to 80 worker slots, and 4,000 jobs of one such key need two.
-//! * **A queue with a rate** needs no more than `rate·S`, however long its backlog is. Further workers would wait for tokens.
+//! * **Idle queues need no worker.** The average arrival rate never reaches 0, so it is ignored
+//!   once the queues have been unused for a while.
+//! * **Blocked jobs** count like the backlog, but only as far as their concurrency keys let them
+//!   run. 4,000 jobs of 40 keys with a limit of two each need up to 80 worker slots, and 4,000 jobs
+//!   of one such key need two.
+//! * **A queue with a rate** needs no more than `rate·S`, however long its backlog is. Further
+//!   workers would wait for tokens.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -34,7 +37,8 @@ pub struct Rules {
     pub slots: u32,
     /// Time in which a backlog is to be drained.
     pub drain: Duration,
-    /// Time constant of the average arrival rate and run time. Queues that have been unused for this time need no worker.
+    /// Time constant of the average arrival rate and run time. Queues that have been unused for
+    /// this time need no worker.
     pub smoothing: Duration,
     /// Time for which the demand must have been lower before workers are stopped.
     pub scale_down_after: Duration,
@@ -127,7 +131,8 @@ struct RunTime {
     jobs: f64,
 }
 
-/// Run times are smoothed over this many times the smoothing time, because they change less and scatter more than rates.
+/// Run times are smoothed over this many times the smoothing time, because they change less and
+/// scatter more than rates.
 const SERVICE_SMOOTHING: u32 = 4;
 /// Number of jobs that the assumed run time counts as.
 const ASSUMED_JOBS: f64 = 2.0;
@@ -161,7 +166,8 @@ pub fn need(arrivals_per_s: f64, service_s: f64, backlog: u64, drain: Duration) 
 fn need_with_blocked(arrivals_per_s: f64, service_s: f64, load: &Load, drain: Duration) -> f64 {
     let without_blocked = need(arrivals_per_s, service_s, load.backlog, drain);
     let for_blocked = need(0.0, service_s, load.blocked, drain).min(load.contended_slots as f64);
-    // Arrivals may already fill the keys' slots. The sum would then count them twice, and ask for more worker slots than there are jobs to run.
+    // Arrivals may already fill the keys' slots. The sum would then count them twice, and ask for
+    // more worker slots than there are jobs to run.
     let runnable = load.backlog as f64 + load.in_flight as f64;
     (without_blocked + for_blocked)
         .min(runnable)
@@ -198,15 +204,15 @@ impl Autoscaler {
         self.workers
     }
 
-    /// Returns the number of jobs that have to run at the same time, as of the last measurement. It is at least the number of running
-    /// jobs, and at least 1 if a job is parked.
+    /// Returns the number of jobs that have to run at the same time, as of the last measurement. It
+    /// is at least the number of running jobs, and at least 1 if a job is parked.
     #[must_use]
     pub fn demand(&self) -> f64 {
         self.demand
     }
 
-    /// Adds the load since the previous measurement and returns the number of workers. `at` is monotonic; a measurement that is
-    /// older than the previous one is ignored.
+    /// Adds the load since the previous measurement and returns the number of workers. `at` is
+    /// monotonic; a measurement that is older than the previous one is ignored.
     pub fn observe(&mut self, at: Duration, load: &Load) -> u32 {
         self.observe_with(at, load, &[])
     }
@@ -264,7 +270,8 @@ impl Autoscaler {
         self.adjust(at, needed, &total)
     }
 
-    /// Notes whether a job has arrived, waited or run, and returns whether one has done so within the smoothing time.
+    /// Notes whether a job has arrived, waited or run, and returns whether one has done so within
+    /// the smoothing time.
     fn observe_use(&mut self, at: Duration, load: &Load) -> bool {
         if load.arrived > 0 || load.backlog > 0 || load.in_flight > 0 {
             self.used_at = Some(at);
@@ -296,8 +303,8 @@ impl Autoscaler {
         workers.clamp(self.rules.min, self.rules.max)
     }
 
-    /// Adds a lower bound and returns the highest one of the last `scale_down_after`. Until that time has passed, it is the
-    /// maximum number of workers, so that none is stopped.
+    /// Adds a lower bound and returns the highest one of the last `scale_down_after`. Until that
+    /// time has passed, it is the maximum number of workers, so that none is stopped.
     fn highest_lower_bound(&mut self, now: Duration, bound: u32) -> u32 {
         if self.lower_bounds.is_empty() {
             self.lower_bounds.push_back((now, self.rules.max));

@@ -18,8 +18,8 @@ impl Jobs {
         JobsBuilder { migrate: true }
     }
 
-    /// Creates a worker for the queues of `handlers`, with a unique name and the defaults of [`WorkerConfig::new`].
-    /// [`Runner::configure`] changes them.
+    /// Creates a worker for the queues of `handlers`, with a unique name and the defaults of
+    /// [`WorkerConfig::new`]. [`Runner::configure`] changes them.
     ///
     /// # Errors
     /// [`Invalid::Queue`] if a kind names an invalid queue.
@@ -38,18 +38,19 @@ impl Jobs {
 }
 
 impl JobsBuilder {
-    /// Sets whether missing migrations are applied; default `true`. Without this, an outdated schema is an error, and the database
-    /// role needs no privilege to create tables.
+    /// Sets whether missing migrations are applied; default `true`. Without this, an outdated
+    /// schema is an error, and the database role needs no privilege to create tables.
     #[must_use]
     pub fn migrate(self, migrate: bool) -> Self {
         Self { migrate }
     }
 
-    /// Connects with a pool of its own. `database` is a [`StoreConfig`] or a URL: `postgres://user@host/database` or `sqlite:PATH`.
+    /// Connects with a pool of its own. `database` is a [`StoreConfig`] or a URL:
+    /// `postgres://user@host/database` or `sqlite:PATH`.
     ///
     /// # Errors
-    /// [`StoreError::Config`] for an invalid URL, [`StoreError::Unavailable`] if the database cannot be reached, and the errors of
-    /// [`JobsBuilder::open`].
+    /// [`StoreError::Config`] for an invalid URL, [`StoreError::Unavailable`] if the database
+    /// cannot be reached, and the errors of [`JobsBuilder::open`].
     pub async fn connect(self, database: impl Into<StoreConfig>) -> Result<Jobs, StoreError> {
         self.open(&Store::connect(database).await?).await
     }
@@ -57,7 +58,8 @@ impl JobsBuilder {
     /// Uses an open store, to share its connections and its [transactions](Store::begin).
     ///
     /// # Errors
-    /// [`StoreError::SchemaTooOld`] if migrations are missing and may not be applied; other errors of the database.
+    /// [`StoreError::SchemaTooOld`] if migrations are missing and may not be applied; other errors
+    /// of the database.
     pub async fn open(self, store: &Store) -> Result<Jobs, StoreError> {
         store.prepare(MIGRATIONS, self.migrate).await?;
         let ids = Ids::new(store.clock().clone(), Entropy::system());

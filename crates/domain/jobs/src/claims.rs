@@ -12,7 +12,8 @@ use crate::model::{Claimed, Kind, QueueName, Settlement};
 use crate::observe;
 use crate::share::Shares;
 
-/// Maximum number of calls for one claim. A further call is made if priorities that were expected to have jobs were empty.
+/// Maximum number of calls for one claim. A further call is made if priorities that were expected
+/// to have jobs were empty.
 const MAX_CALLS: usize = 10;
 /// Maximum number of suspects that one claim examines.
 const MAX_SUSPECTS: usize = 100;
@@ -50,10 +51,11 @@ pub(crate) struct Claims<'a> {
 }
 
 impl Claims<'_> {
-    /// Claims up to `max_jobs` suspects while it is their turn, and passes them to `take`. They have not started. Those with a
-    /// quarantined input become dead letters.
+    /// Claims up to `max_jobs` suspects while it is their turn, and passes them to `take`. They
+    /// have not started. Those with a quarantined input become dead letters.
     ///
-    /// Returns whether it was the turn of a suspect. The database withholds other jobs from a worker that must make room for it.
+    /// Returns whether it was the turn of a suspect. The database withholds other jobs from a
+    /// worker that must make room for it.
     pub(crate) async fn claim_suspects(
         &self,
         mut max_jobs: u32,
@@ -97,7 +99,8 @@ impl Claims<'_> {
         Ok(())
     }
 
-    /// Claims up to `max_jobs` jobs and passes them to `take` after each call. With `starts` they count as started.
+    /// Claims up to `max_jobs` jobs and passes them to `take` after each call. With `starts` they
+    /// count as started.
     pub(crate) async fn claim(
         &self,
         (max_jobs, starts): (u32, bool),
@@ -111,7 +114,8 @@ impl Claims<'_> {
         Ok(supply.unwrap_or(Supply::NONE))
     }
 
-    /// Like [`Claims::claim`], for jobs that start at once. Returns `None` if suspects or parked jobs of these kinds may come first.
+    /// Like [`Claims::claim`], for jobs that start at once. Returns `None` if suspects or parked
+    /// jobs of these kinds may come first.
     pub(crate) async fn try_claim(
         &self,
         max_jobs: u32,

@@ -1,7 +1,8 @@
 //! Retries, cancels or discards many jobs in bounded steps.
 //!
-//! [`Jobs::plan`] selects the next jobs without a lock, and [`Jobs::apply`] changes them. Each step continues after the last job that
-//! the previous one has examined. A run therefore ends even if some jobs cannot be changed, or die again right after their retry.
+//! [`Jobs::plan`] selects the next jobs without a lock, and [`Jobs::apply`] changes them. Each step
+//! continues after the last job that the previous one has examined. A run therefore ends even if
+//! some jobs cannot be changed, or die again right after their retry.
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -14,13 +15,15 @@ use crate::jobs::{Jobs, MAX_PAGE};
 use crate::model::{Args, JobId};
 use crate::states::State;
 
-/// Maximum number of pages that one step examines, so that a filter with few matches cannot run into a timeout.
+/// Maximum number of pages that one step examines, so that a filter with few matches cannot run
+/// into a timeout.
 const MAX_PAGES: usize = 20;
 
 /// Change to the selected jobs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// Requeues dead letters, and makes waiting jobs due. With an RFC 7396 merge patch for the arguments, it applies to dead letters only.
+    /// Requeues dead letters, and makes waiting jobs due. With an RFC 7396 merge patch for the
+    /// arguments, it applies to dead letters only.
     Retry(Option<Args>),
     /// Cancels unfinished jobs.
     Cancel,
@@ -90,7 +93,8 @@ pub struct Plan {
 }
 
 impl Jobs {
-    /// Selects up to `limit` jobs for an action, at most [`MAX_PAGE`], and changes nothing. `limit` does not apply to ids.
+    /// Selects up to `limit` jobs for an action, at most [`MAX_PAGE`], and changes nothing. `limit`
+    /// does not apply to ids.
     ///
     /// # Errors
     /// Errors of the database.
@@ -176,8 +180,9 @@ impl Jobs {
         Ok(plan)
     }
 
-    /// Changes the jobs of a [`Plan`]. Retries happen at a rate of at most `per_second`, starting immediately, and the other actions at
-    /// once. If the future is dropped, the remaining jobs stay as they are.
+    /// Changes the jobs of a [`Plan`]. Retries happen at a rate of at most `per_second`, starting
+    /// immediately, and the other actions at once. If the future is dropped, the remaining jobs
+    /// stay as they are.
     ///
     /// # Errors
     /// Errors of the database. Jobs that were changed before the error stay changed.
@@ -230,7 +235,8 @@ impl Jobs {
         Ok(())
     }
 
-    /// Requeues dead letters, [`MAX_PAGE`] in each transaction. `edit` is an RFC 7396 merge patch for their arguments.
+    /// Requeues dead letters, [`MAX_PAGE`] in each transaction. `edit` is an RFC 7396 merge patch
+    /// for their arguments.
     ///
     /// # Errors
     /// Errors of the database. Dead letters that were requeued before the error stay requeued.

@@ -44,7 +44,8 @@ pub struct Subject {
 
 /// Calls `$callback!` with the list of all cases. This is the only place that lists them.
 ///
-/// Tokens after the name of the callback come first in its input, for example `conformance_cases!(define_tests open;)`.
+/// Tokens after the name of the callback come first in its input, for example
+/// `conformance_cases!(define_tests open;)`.
 #[macro_export]
 macro_rules! conformance_cases {
     ($callback:ident $($arguments:tt)*) => {
@@ -154,7 +155,8 @@ macro_rules! define_run {
         /// Runs the case `name` on an empty queue.
         ///
         /// # Panics
-        /// If the queue breaks the promise that the case is named after, or if there is no such case.
+        /// If the queue breaks the promise that the case is named after, or if there is no such
+        /// case.
         pub async fn run(name: &str, subject: Subject) {
             match name {
                 $(stringify!($case) => Box::pin($module::$case(subject)).await,)*

@@ -48,8 +48,8 @@ impl Context {
         &self.0.claimed
     }
 
-    /// Returns the id of the job. It is the same in every attempt, so use it as idempotency key for effects outside of the
-    /// database.
+    /// Returns the id of the job. It is the same in every attempt, so use it as idempotency key for
+    /// effects outside of the database.
     #[must_use]
     pub fn job_id(&self) -> JobId {
         self.0.claimed.fence.job
@@ -61,7 +61,8 @@ impl Context {
         self.0.claimed.fence
     }
 
-    /// Returns the number of the attempt, from 1. Attempts that did not count as failures are included.
+    /// Returns the number of the attempt, from 1. Attempts that did not count as failures are
+    /// included.
     #[must_use]
     pub fn attempt(&self) -> u32 {
         self.0.claimed.fence.attempt
@@ -80,8 +81,9 @@ impl Context {
         self.0.claimed.traceparent.as_ref()
     }
 
-    /// Waits until the handler should stop: the job was cancelled, its lease expired, its timeout passed, or the worker shuts down.
-    /// A handler that continues is dropped later, at one of its `await` points.
+    /// Waits until the handler should stop: the job was cancelled, its lease expired, its timeout
+    /// passed, or the worker shuts down. A handler that continues is dropped later, at one of its
+    /// `await` points.
     pub async fn cancelled(&self) {
         self.0.lease.stopped().await;
     }
@@ -96,8 +98,9 @@ impl Context {
     /// [`Weight`](crate::Weight) for other jobs. The job still counts against the worker's
     /// `concurrency`.
     ///
-    /// Afterwards, the job continues at once, even if others have started in the meantime. The worker can then be above its capacity until
-    /// some of them end, so guard memory that must not be exceeded with a semaphore.
+    /// Afterwards, the job continues at once, even if others have started in the meantime. The
+    /// worker can then be above its capacity until some of them end, so guard memory that must not
+    /// be exceeded with a semaphore.
     pub async fn without_weight<T>(&self, wait: impl Future<Output = T>) -> T {
         let _lent = self.0.slot.upgrade().and_then(Slot::lend);
         wait.await
@@ -108,7 +111,8 @@ impl Context {
         self.0.lease.set_progress(Progress::new(percent, message));
     }
 
-    /// Sets the result, which is stored if this attempt completes the job. Call it before [`Context::complete`].
+    /// Sets the result, which is stored if this attempt completes the job. Call it before
+    /// [`Context::complete`].
     ///
     /// # Errors
     /// [`Invalid::Result`].
@@ -132,7 +136,8 @@ impl Context {
         self.check(self.0.job_store.hold(tx, self.fence()).await?)
     }
 
-    /// Completes the job in a transaction, together with the other writes in it. Then commit and return `Ok`.
+    /// Completes the job in a transaction, together with the other writes in it. Then commit and
+    /// return `Ok`.
     ///
     /// # Errors
     /// As for [`Context::hold`].

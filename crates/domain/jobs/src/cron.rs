@@ -9,17 +9,19 @@ use crate::error::Invalid;
 
 /// Maximum length of an expression in characters.
 pub const MAX_CRON: usize = 128;
-/// Start of the search for any match, in the year 4900. Only the lasting rules of a time zone apply there, and the search is short,
-/// because croner gives up in the year 5000.
+/// Start of the search for any match, in the year 4900. Only the lasting rules of a time zone apply
+/// there, and the search is short, because croner gives up in the year 5000.
 const FAR_FUTURE: Timestamp = Timestamp::from_micros(92_462_000_000 * 1_000_000);
 
 /// A cron expression: minute, hour, day of the month, month and day of the week, by default in UTC.
 ///
-/// Names (`MON`, `JAN`), steps, ranges and lists work as in cron. If both day fields are restricted, a day has to match one of
-/// them. The extensions `L`, `W`, `#` and `@daily` and similar are supported too.
+/// Names (`MON`, `JAN`), steps, ranges and lists work as in cron. If both day fields are
+/// restricted, a day has to match one of them. The extensions `L`, `W`, `#` and `@daily` and
+/// similar are supported too.
 ///
-/// When daylight saving time skips a fixed time of day, it matches at the end of the gap. When the time repeats, it matches only
-/// the first time. Expressions with several times of day, such as `*/15 * * * *`, match whenever the clock shows one of them.
+/// When daylight saving time skips a fixed time of day, it matches at the end of the gap. When the
+/// time repeats, it matches only the first time. Expressions with several times of day, such as
+/// `*/15 * * * *`, match whenever the clock shows one of them.
 #[derive(Clone, Debug)]
 pub struct Cron {
     text: String,
@@ -31,8 +33,8 @@ impl Cron {
     /// Parses an expression.
     ///
     /// # Errors
-    /// [`Invalid::Cron`] if the expression does not have five valid fields, is longer than [`MAX_CRON`], or never matches, such
-    /// as the thirtieth of February.
+    /// [`Invalid::Cron`] if the expression does not have five valid fields, is longer than
+    /// [`MAX_CRON`], or never matches, such as the thirtieth of February.
     pub fn parse(text: &str) -> Result<Self, Invalid> {
         if text.len() > MAX_CRON {
             let bound = format!("it is longer than {MAX_CRON} characters");
@@ -54,7 +56,8 @@ impl Cron {
         self.next_after(FAR_FUTURE).map(|_| self).ok_or_else(never)
     }
 
-    /// Moves the expression to an IANA time zone, such as `Europe/Berlin`. The rules of all zones are compiled in.
+    /// Moves the expression to an IANA time zone, such as `Europe/Berlin`. The rules of all zones
+    /// are compiled in.
     ///
     /// # Errors
     /// [`Invalid::TimeZone`]; [`Invalid::Cron`] if daylight saving time skips all matches.

@@ -50,8 +50,9 @@ const OUTAGE_BACKOFF: Backoff = Backoff {
     cap: Duration::from_mins(1),
     jitter: Jitter::Equal,
 };
-/// Last attempt in which an outage is no failure. With an average delay of 45 s, it comes after 25 hours. The job's age would be a worse
-/// limit, because a job can wait for a day before its first attempt.
+/// Last attempt in which an outage is no failure. With an average delay of 45 s, it comes after 25
+/// hours. The job's age would be a worse limit, because a job can wait for a day before its first
+/// attempt.
 const MAX_OUTAGE_ATTEMPTS: u32 = 2_000;
 
 /// Data for the decision about an attempt.
@@ -75,12 +76,14 @@ impl Decision<'_> {
             (AttemptEnd::GivenBack, _) => Outcome::GiveBack,
             (AttemptEnd::UnknownKind, _) => Outcome::Park,
             (AttemptEnd::Arguments(message), _) => dead(Reason::Arguments, message.clone()),
-            // The process may have died because it was stopped, which says nothing about its input. The database cancels the job.
+            // The process may have died because it was stopped, which says nothing about its input.
+            // The database cancels the job.
             (
                 AttemptEnd::Returned(Err(Failure::Crash(_) | Failure::OutOfMemory(_))),
                 Some(StopReason::Cancelled),
             ) => Outcome::GiveBack,
-            // An error after a stop request is a result of the request and not a failure of the job.
+            // An error after a stop request is a result of the request and not a failure of the
+            // job.
             (AttemptEnd::Returned(Err(_)) | AttemptEnd::Dropped, Some(StopReason::Cancelled)) => {
                 Outcome::Cancelled
             }

@@ -2,7 +2,8 @@ use std::error::Error;
 use std::fmt;
 use std::time::Duration;
 
-/// Result of a handler that did not complete its job. The `?` operator turns every error into [`Failure::Error`].
+/// Result of a handler that did not complete its job. The `?` operator turns every error into
+/// [`Failure::Error`].
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum Failure {
@@ -10,8 +11,9 @@ pub enum Failure {
     Error(Box<dyn Error + Send + Sync>),
     /// An error. The job is retried after this delay, at most 30 days.
     RetryAfter(Duration, Box<dyn Error + Send + Sync>),
-    /// A service that the handler needs is down, which is not the job's fault. The job is retried at most a minute later, and uses none of
-    /// its `max_attempts`. After 2,000 attempts, which take about a day, this counts as a [`Failure::Error`].
+    /// A service that the handler needs is down, which is not the job's fault. The job is retried
+    /// at most a minute later, and uses none of its `max_attempts`. After 2,000 attempts, which
+    /// take about a day, this counts as a [`Failure::Error`].
     Outage(Box<dyn Error + Send + Sync>),
     /// An error that a retry cannot fix. The job becomes a dead letter immediately.
     Permanent(Box<dyn Error + Send + Sync>),

@@ -1,9 +1,10 @@
 //! A fleet of worker processes whose number follows the load.
 //!
-//! An [`Autoscaler`] calculates the number of workers from the load in the database, and the fleet starts and stops processes. A
-//! surplus worker gets SIGTERM, returns the jobs that it has not started, and finishes the others. It is killed only if it takes
-//! much longer than its grace periods. A worker that dies is replaced after a pause, which grows while it keeps dying. If the fleet
-//! itself is killed, workers that called [`end_with_parent`] stop too.
+//! An [`Autoscaler`] calculates the number of workers from the load in the database, and the fleet
+//! starts and stops processes. A surplus worker gets SIGTERM, returns the jobs that it has not
+//! started, and finishes the others. It is killed only if it takes much longer than its grace
+//! periods. A worker that dies is replaced after a pause, which grows while it keeps dying. If the
+//! fleet itself is killed, workers that called [`end_with_parent`] stop too.
 
 mod parent;
 mod process;
@@ -41,8 +42,8 @@ const MAX_SKIPPED: u32 = 1000;
 
 /// Starts worker processes. Implemented by every `FnMut(u32) -> io::Result<Started>`.
 pub trait Starter: Send + 'static {
-    /// Starts a worker. `index` is lower than [`Rules::max`], and no other living worker of the fleet has it. The call runs on its
-    /// own thread, in the runtime of the fleet.
+    /// Starts a worker. `index` is lower than [`Rules::max`], and no other living worker of the
+    /// fleet has it. The call runs on its own thread, in the runtime of the fleet.
     ///
     /// # Errors
     /// If the process cannot be started. The fleet tries again after a pause.
@@ -58,7 +59,8 @@ impl<F: FnMut(u32) -> io::Result<Started> + Send + 'static> Starter for F {
 /// A worker process.
 #[derive(Debug)]
 pub struct Started {
-    /// The process. It must stop gracefully on SIGTERM, which is repeated every second until it has ended.
+    /// The process. It must stop gracefully on SIGTERM, which is repeated every second until it has
+    /// ended.
     pub child: Child,
     /// Name with which the worker claims jobs.
     pub worker: Worker,
@@ -67,13 +69,15 @@ pub struct Started {
 /// Settings of a fleet.
 #[derive(Clone, Debug)]
 pub struct FleetConfig {
-    /// Rules for the number of workers. At most `max` processes live at the same time, including those that are stopping.
+    /// Rules for the number of workers. At most `max` processes live at the same time, including
+    /// those that are stopping.
     pub rules: Rules,
     /// Queues of the workers.
     pub queues: Vec<QueueName>,
     /// Interval at which the load is measured.
     pub interval: Duration,
-    /// Time after which a stopping worker is killed. It must be longer than the worker's own grace periods.
+    /// Time after which a stopping worker is killed. It must be longer than the worker's own grace
+    /// periods.
     pub stop_timeout: Duration,
     /// Pauses before a dead worker is replaced.
     pub restarts: Restarts,
@@ -171,7 +175,8 @@ impl Fleet {
     /// is unavailable, the number does not change. If the query that counts the jobs times out, the
     /// fleet keeps at least one worker running.
     ///
-    /// If the future is dropped earlier, the workers continue to run; those that called [`end_with_parent`] stop gracefully.
+    /// If the future is dropped earlier, the workers continue to run; those that called
+    /// [`end_with_parent`] stop gracefully.
     ///
     /// # Errors
     /// [`JobsError::Thread`] if the thread that starts workers cannot be started.
@@ -211,7 +216,8 @@ async fn follow_load(
     wanted: &watch::Sender<u32>,
 ) {
     loop {
-        // Without workers, no other process may search for these jobs. If that fails, the other jobs still need their workers.
+        // Without workers, no other process may search for these jobs. If that fails, the other
+        // jobs still need their workers.
         let requeued = job_store.requeue_skipped(MAX_SKIPPED).await;
         log_failure("requeue_skipped", requeued);
         log_failure("admit", job_store.sweep(MAX_SKIPPED).await);

@@ -42,8 +42,8 @@ impl Jobs {
     /// Creates a job without enqueuing it, so that its fields can be changed first.
     ///
     /// # Errors
-    /// [`Invalid::Kind`], [`Invalid::Queue`], [`Invalid::Args`], [`Invalid::ArgsTooLarge`], [`Invalid::ConcurrencyKey`],
-    /// [`Invalid::ConcurrencyMax`].
+    /// [`Invalid::Kind`], [`Invalid::Queue`], [`Invalid::Args`], [`Invalid::ArgsTooLarge`],
+    /// [`Invalid::ConcurrencyKey`], [`Invalid::ConcurrencyMax`].
     pub fn job<J: Job>(&self, args: &J::Args) -> Result<NewJob, Invalid> {
         new_job::<J>(self.next_id(), args)
     }
@@ -63,11 +63,12 @@ impl Jobs {
         Ok(enqueued.first().copied().unwrap_or(Enqueued::New(id)))
     }
 
-    /// Enqueues up to [`MAX_BULK`] jobs, all or none, and returns the results in the same order. With a [`Transaction`], the jobs
-    /// exist once it commits.
+    /// Enqueues up to [`MAX_BULK`] jobs, all or none, and returns the results in the same order.
+    /// With a [`Transaction`], the jobs exist once it commits.
     ///
     /// # Errors
-    /// [`JobsError::Invalid`], which leaves the transaction unchanged; [`JobsError::Store`], after which it must be rolled back.
+    /// [`JobsError::Invalid`], which leaves the transaction unchanged; [`JobsError::Store`], after
+    /// which it must be rolled back.
     pub async fn enqueue_all(
         &self,
         tx: Option<&mut dyn Transaction>,

@@ -10,7 +10,8 @@ use crate::backend::Heartbeat;
 use crate::ending::StopReason;
 use crate::model::{Claimed, Fence, Progress};
 
-/// Time after its timeout for which a handler that blocks its thread keeps its concurrency key. Any other handler is dropped at once.
+/// Time after its timeout for which a handler that blocks its thread keeps its concurrency key. Any
+/// other handler is dropped at once.
 const KEY_OVERRUN: Duration = Duration::from_secs(30);
 
 /// Lease of a job that this worker holds.
@@ -37,7 +38,8 @@ impl HeldLease {
         self.fence
     }
 
-    /// Sets the time of the timeout. `None` renews the lease until the end of the attempt is stored.
+    /// Sets the time of the timeout. `None` renews the lease until the end of the attempt is
+    /// stored.
     pub(crate) fn renew_until(&self, until: Option<Duration>) {
         lock(&self.state).until = until;
     }
@@ -63,7 +65,8 @@ impl HeldLease {
         self.stop.cancelled().await;
     }
 
-    /// Returns the heartbeat to send; `None` if the lease must not be renewed. A handler whose timeout has passed is asked to stop.
+    /// Returns the heartbeat to send; `None` if the lease must not be renewed. A handler whose
+    /// timeout has passed is asked to stop.
     fn heartbeat(&self, now: Duration) -> Option<Heartbeat> {
         let mut state = lock(&self.state);
         if let Some(late) = state.until.and_then(|until| now.checked_sub(until)) {
@@ -122,7 +125,8 @@ impl HeldLeases {
         due.collect()
     }
 
-    /// Takes the progress back from heartbeats that could not be sent, unless there is newer progress.
+    /// Takes the progress back from heartbeats that could not be sent, unless there is newer
+    /// progress.
     pub(crate) fn not_sent(&self, heartbeats: Vec<Heartbeat>) {
         for Heartbeat { fence, progress } in heartbeats {
             if let (Some(lease), Some(progress)) = (self.get(&fence), progress) {

@@ -1,7 +1,7 @@
 //! Load on the queues, for deciding how many workers there should be.
 //!
-//! The load is read from the database, so one process can decide for all workers, in any language. A job that is retried counts
-//! as a new arrival.
+//! The load is read from the database, so one process can decide for all workers, in any language.
+//! A job that is retried counts as a new arrival.
 
 use std::collections::BTreeMap;
 use std::iter::Sum;
@@ -14,7 +14,8 @@ use stanchion_store::StoreError;
 use crate::backend::{JobStore, QueueDepth, Throughput};
 use crate::model::{QueueName, Rate};
 
-/// Highest number of waiting jobs, and of jobs that ended since the last measurement, that is counted.
+/// Highest number of waiting jobs, and of jobs that ended since the last measurement, that is
+/// counted.
 const COUNT_TO: u32 = 100_000;
 /// Period that the first measurement covers, so that the run time of jobs is known from the start.
 const LOOK_BACK: Duration = Duration::from_mins(1);
@@ -33,7 +34,8 @@ pub struct Load {
     pub backlog: u64,
     /// Number of jobs that are due and wait for a slot of their concurrency key.
     pub blocked: u64,
-    /// Number of worker slots that the blocked jobs can keep busy; see [`QueueDepth::contended_slots`].
+    /// Number of worker slots that the blocked jobs can keep busy; see
+    /// [`QueueDepth::contended_slots`].
     pub contended_slots: u64,
     /// Number of jobs that workers hold.
     pub in_flight: u64,
@@ -147,7 +149,8 @@ fn tally(
     }
     for (queue, load) in &mut loads {
         let before = previous.present.get(queue).copied().unwrap_or_default();
-        // Jobs that have left a shrinking wait list were counted while they were blocked, so they are no arrivals.
+        // Jobs that have left a shrinking wait list were counted while they were blocked, so they
+        // are no arrivals.
         let unblocked = before.blocked.saturating_sub(load.blocked);
         let was_present = before.backlog + before.in_flight + unblocked;
         let present = load.backlog + load.in_flight;

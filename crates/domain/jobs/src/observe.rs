@@ -12,7 +12,8 @@ use crate::fleet::Workers;
 use crate::model::{Claimed, Outcome, Priority, QueueName, Reason};
 use crate::states::State;
 
-/// Maximum number of queues with their own label. Producers can create queues, and each label value stays in memory.
+/// Maximum number of queues with their own label. Producers can create queues, and each label value
+/// stays in memory.
 const MAX_LABELS: usize = 100;
 /// Label of all other queues; it is not a valid name of a queue.
 const OTHERS: &str = "(other)";
@@ -44,7 +45,8 @@ const RETRIED: [Reason; 5] = [
     Reason::Crash,
 ];
 
-/// Creates the counters of rare events with the value 0, because `rate()` ignores the first increment of a new counter.
+/// Creates the counters of rare events with the value 0, because `rate()` ignores the first
+/// increment of a new counter.
 pub(crate) fn worker() {
     for call in CALLS {
         counter!("stanchion_jobs_failures_total", "call" => call).increment(0);
@@ -54,7 +56,8 @@ pub(crate) fn worker() {
     }
 }
 
-/// `stanchion_jobs_failures_total`: failed database calls by name, and `grace` for workers whose jobs outlived the grace period.
+/// `stanchion_jobs_failures_total`: failed database calls by name, and `grace` for workers whose
+/// jobs outlived the grace period.
 pub(crate) fn failed(call: &'static str) {
     counter!("stanchion_jobs_failures_total", "call" => call).increment(1);
 }
@@ -68,8 +71,8 @@ pub(crate) fn log_failure<T>(task: &'static str, result: Result<T, StoreError>) 
     result.ok()
 }
 
-/// `stanchion_jobs_claim_seconds` and `stanchion_jobs_claim_jobs`: duration of a claim and number of its jobs;
-/// `stanchion_jobs_wait_seconds`: time from [`Claimed::waiting_since`] to the claim.
+/// `stanchion_jobs_claim_seconds` and `stanchion_jobs_claim_jobs`: duration of a claim and number
+/// of its jobs; `stanchion_jobs_wait_seconds`: time from [`Claimed::waiting_since`] to the claim.
 pub(crate) fn claimed(took: Duration, jobs: &[Claimed]) {
     histogram!("stanchion_jobs_claim_seconds").record(took);
     let count = u32::try_from(jobs.len()).unwrap_or(u32::MAX);
@@ -81,9 +84,10 @@ pub(crate) fn claimed(took: Duration, jobs: &[Claimed]) {
     }
 }
 
-/// `stanchion_jobs_ended_total`: ended attempts by outcome; `stanchion_jobs_retries_total` and `stanchion_jobs_dead_total`: failures
-/// by reason; `stanchion_jobs_run_seconds`: run time of the handler; `stanchion_jobs_end_to_end_seconds`: time from the enqueue to
-/// the completion; `stanchion_jobs_publish_to_completion_seconds`: the same with the time in a broker;
+/// `stanchion_jobs_ended_total`: ended attempts by outcome; `stanchion_jobs_retries_total` and
+/// `stanchion_jobs_dead_total`: failures by reason; `stanchion_jobs_run_seconds`: run time of the
+/// handler; `stanchion_jobs_end_to_end_seconds`: time from the enqueue to the completion;
+/// `stanchion_jobs_publish_to_completion_seconds`: the same with the time in a broker;
 /// `stanchion_jobs_attempts_total`: ended attempts by queue.
 pub(crate) fn settled(
     (queue, priority): (&QueueName, Priority),
@@ -134,7 +138,8 @@ fn lease_lost(queue: &QueueName, seen_by: &'static str) {
         .increment(1);
 }
 
-/// `stanchion_jobs_lease_losses_total`: expired leases, by the observer: the holder, or the worker that rescued the job.
+/// `stanchion_jobs_lease_losses_total`: expired leases, by the observer: the holder, or the worker
+/// that rescued the job.
 pub(crate) fn lost(queue: &QueueName) {
     lease_lost(queue, "holder");
 }
@@ -169,8 +174,8 @@ pub(crate) fn fleet() {
     }
 }
 
-/// `stanchion_jobs_worker_deaths_total`: worker processes that died, were killed because they did not stop, or could not be
-/// started.
+/// `stanchion_jobs_worker_deaths_total`: worker processes that died, were killed because they did
+/// not stop, or could not be started.
 pub(crate) fn died(outcome: &'static str) {
     counter!("stanchion_jobs_worker_deaths_total", "outcome" => outcome).increment(1);
 }
@@ -214,7 +219,8 @@ impl QueueLabels {
 /// Label of a queue, with a priority.
 type Labels = (String, Priority);
 
-/// Gauges of the queues. It remembers the labels, so that a gauge returns to 0 when its queue is empty.
+/// Gauges of the queues. It remembers the labels, so that a gauge returns to 0 when its queue is
+/// empty.
 #[derive(Debug)]
 pub(crate) struct QueueGauges {
     labels: Arc<QueueLabels>,

@@ -3,7 +3,8 @@ use std::sync::Arc;
 
 use crate::QueueName;
 
-/// Queues from which no jobs are claimed now. Jobs can still be enqueued, and claimed jobs finish. By default there are none.
+/// Queues from which no jobs are claimed now. Jobs can still be enqueued, and claimed jobs finish.
+/// By default there are none.
 #[derive(Clone)]
 pub struct PausedQueues(Arc<dyn Fn(&QueueName) -> bool + Send + Sync>);
 

@@ -33,8 +33,8 @@ pub struct Quantiles {
 }
 
 impl Jobs {
-    /// Returns the statistics by queue and priority, for those that have unfinished jobs or one of the last `samples` completed
-    /// jobs. Backlogs are counted up to `count_to`.
+    /// Returns the statistics by queue and priority, for those that have unfinished jobs or one of
+    /// the last `samples` completed jobs. Backlogs are counted up to `count_to`.
     ///
     /// # Errors
     /// Errors of the database.

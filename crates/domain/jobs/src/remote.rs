@@ -37,9 +37,11 @@ pub const MAX_COMPLETE: usize = MAX_CLAIM as usize;
 pub const MAX_KINDS: usize = 100;
 /// Longest time after its timeout for which an attempt can keep its concurrency key.
 pub const MAX_KEY_OVERRUN: Duration = Duration::from_hours(1);
-/// Interval at which a waiting request checks whether its worker has room for a suspect. The end of a lease sends no notification.
+/// Interval at which a waiting request checks whether its worker has room for a suspect. The end of
+/// a lease sends no notification.
 const SUSPECT_POLL: Duration = Duration::from_millis(200);
-/// Maximum number of queues whose shares are kept. If there are more, the shares of another queue start again.
+/// Maximum number of queues whose shares are kept. If there are more, the shares of another queue
+/// start again.
 const MAX_QUEUES: usize = 1000;
 /// Maximum number of parked jobs that one request returns to the queue.
 const MAX_UNPARKED: u32 = 1000;
@@ -49,7 +51,8 @@ const MAX_UNPARKED: u32 = 1000;
 pub struct RemoteConfig {
     /// Lease of a job if the request does not set one.
     pub lease: Duration,
-    /// Interval at which one of a queue's waiting requests looks for jobs, in addition to notifications.
+    /// Interval at which one of a queue's waiting requests looks for jobs, in addition to
+    /// notifications.
     pub poll: Duration,
     /// Longest time that a request waits for jobs.
     pub longest_wait: Duration,
@@ -69,7 +72,8 @@ impl Default for RemoteConfig {
         Self {
             lease: Duration::from_secs(8),
             poll: Duration::from_secs(1),
-            // OkHttp, and therefore a generated Java client, stops waiting for a response after 10 seconds.
+            // OkHttp, and therefore a generated Java client, stops waiting for a response after 10
+            // seconds.
             longest_wait: Duration::from_secs(8),
             aging: Duration::from_mins(1),
             max_parked_time: Duration::from_mins(1),
@@ -84,7 +88,8 @@ impl Default for RemoteConfig {
 pub struct ClaimRequest {
     /// Queue to claim from.
     pub queue: QueueName,
-    /// Name of the worker, the same for all requests of a process and unique among processes. The database counts leases by it.
+    /// Name of the worker, the same for all requests of a process and unique among processes. The
+    /// database counts leases by it.
     pub worker: Worker,
     /// Maximum number of jobs; the limit is [`MAX_CLAIM`].
     pub max_jobs: u32,
@@ -92,8 +97,8 @@ pub struct ClaimRequest {
     pub lease: Option<Duration>,
     /// Time to wait for the first job; the limit is [`RemoteConfig::longest_wait`].
     pub wait: Duration,
-    /// Kinds that the worker knows. Parked jobs of these kinds return to the queue. If the list is empty, parked jobs of all
-    /// kinds return once in each [`RemoteConfig::max_parked_time`].
+    /// Kinds that the worker knows. Parked jobs of these kinds return to the queue. If the list is
+    /// empty, parked jobs of all kinds return once in each [`RemoteConfig::max_parked_time`].
     pub kinds: Vec<Kind>,
 }
 
@@ -102,8 +107,9 @@ pub struct ClaimRequest {
 pub struct Extension {
     /// New duration of the lease; `None` keeps the current one.
     pub lease: Option<Duration>,
-    /// Whether a job with a concurrency key keeps its lease for up to [`MAX_KEY_OVERRUN`] after its timeout, so that no other attempt
-    /// starts beside its handler. The worker then has to report the timeout itself.
+    /// Whether a job with a concurrency key keeps its lease for up to [`MAX_KEY_OVERRUN`] after its
+    /// timeout, so that no other attempt starts beside its handler. The worker then has to report
+    /// the timeout itself.
     pub keeps_key: bool,
 }
 
@@ -222,7 +228,8 @@ impl RemoteWorkers {
         self.0.config.lease
     }
 
-    /// Claims jobs and waits for the first one as long as the request says. The jobs count as started.
+    /// Claims jobs and waits for the first one as long as the request says. The jobs count as
+    /// started.
     ///
     /// If the future is dropped, claimed jobs return to the queue. The caller must limit how many
     /// requests wait at once.
@@ -243,7 +250,8 @@ impl RemoteWorkers {
         claimed.await.unwrap_or_else(|_| Err(lost().into()))
     }
 
-    /// Extends the lease and stores the progress. If the attempt has exceeded its timeout, it ends as timed out instead.
+    /// Extends the lease and stores the progress. If the attempt has exceeded its timeout, it ends
+    /// as timed out instead.
     ///
     /// # Errors
     /// [`JobsError::NoJob`], [`JobsError::Lost`]; errors of the database.
@@ -264,11 +272,12 @@ impl RemoteWorkers {
         }
     }
 
-    /// Completes up to [`MAX_COMPLETE`] jobs, and returns one result for each, in the same order. Repeated calls succeed without any
-    /// effect.
+    /// Completes up to [`MAX_COMPLETE`] jobs, and returns one result for each, in the same order.
+    /// Repeated calls succeed without any effect.
     ///
-    /// The results have the errors [`JobsError::NoJob`], [`JobsError::Lost`] and those of the database. A job that another
-    /// transaction keeps locked for more than a second gets [`StoreError::Busy`].
+    /// The results have the errors [`JobsError::NoJob`], [`JobsError::Lost`] and those of the
+    /// database. A job that another transaction keeps locked for more than a second gets
+    /// [`StoreError::Busy`].
     pub async fn complete(&self, jobs: Vec<Completion>) -> Vec<Result<(), JobsError>> {
         let fences: Vec<Fence> = jobs.iter().map(|job| job.fence).collect();
         let end = |job: Completion| (job.fence, AttemptEnd::Returned(Ok(job.result)));
@@ -336,7 +345,8 @@ impl RemoteWorkers {
                 () = line.wait(), if is_in_line => {}
                 () = tokio::time::sleep(inner.config.poll.min(SUSPECT_POLL)), if !is_in_line => {}
             }
-            // Parked jobs return only once for each request. After an error, the next one in line waits for its poll.
+            // Parked jobs return only once for each request. After an error, the next one in line
+            // waits for its poll.
             found = self.claim_now(request, &[]).await?;
             let is_queue_drained = matches!(found, Found::Nothing(NextTry::Shared { .. }));
             if is_in_line && !is_queue_drained {
@@ -345,7 +355,8 @@ impl RemoteWorkers {
         }
     }
 
-    /// Returns parked jobs to the queue for a worker that names no kinds, unless that was done recently.
+    /// Returns parked jobs to the queue for a worker that names no kinds, unless that was done
+    /// recently.
     async fn unpark_all_kinds(&self, queue: &QueueName) -> Result<(), JobsError> {
         let job_store = &self.0.job_store;
         if self.state(queue).begins_unpark(self.0.clock.monotonic()) {
@@ -363,7 +374,8 @@ impl RemoteWorkers {
         Ok(())
     }
 
-    /// Claims suspects if it is their turn, or otherwise jobs by their shares, including parked ones of these kinds.
+    /// Claims suspects if it is their turn, or otherwise jobs by their shares, including parked
+    /// ones of these kinds.
     async fn claim_now(&self, request: &ClaimRequest, kinds: &[Kind]) -> Result<Found, JobsError> {
         let config = &self.0.config;
         let state = self.state(&request.queue);
@@ -418,7 +430,8 @@ impl RemoteWorkers {
         Ok(Found::Nothing(next))
     }
 
-    /// Marks suspects as started, because the worker sends no message when it starts them. Returns those that are still held.
+    /// Marks suspects as started, because the worker sends no message when it starts them. Returns
+    /// those that are still held.
     async fn start(&self, claimed: Vec<Claimed>) -> Result<Vec<Claimed>, JobsError> {
         if claimed.is_empty() {
             return Ok(claimed);

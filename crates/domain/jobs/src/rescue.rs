@@ -1,10 +1,12 @@
 //! Decides what happens to a job whose lease has expired. Pure.
 //!
-//! A worker with eight jobs dies. Perhaps one of them crashed it, or perhaps it was only replaced by a deployment. Charging all eight an
-//! attempt would turn healthy jobs into dead letters, and charging none would let a poison job kill workers forever.
+//! A worker with eight jobs dies. Perhaps one of them crashed it, or perhaps it was only replaced
+//! by a deployment. Charging all eight an attempt would turn healthy jobs into dead letters, and
+//! charging none would let a poison job kill workers forever.
 //!
-//! So we bisect. The eight jobs run next in groups of at most four, those that lose their lease again in groups of two, and then alone. By
-//! then the healthy ones have completed. Only the losses of a job that ran alone count against it.
+//! So we bisect. The eight jobs run next in groups of at most four, those that lose their lease
+//! again in groups of two, and then alone. By then the healthy ones have completed. Only the losses
+//! of a job that ran alone count against it.
 
 use std::time::Duration;
 
@@ -18,8 +20,8 @@ pub struct RescueRules {
     /// that handlers report. Requeuing a quarantined job resets its input's count to one, not to
     /// zero.
     pub crashes_to_quarantine: u32,
-    /// Longest duration of the search for expired leases. If it takes longer, the database was too slow for renewals as well,
-    /// and the holders keep their leases.
+    /// Longest duration of the search for expired leases. If it takes longer, the database was too
+    /// slow for renewals as well, and the holders keep their leases.
     pub search_timeout: Duration,
 }
 

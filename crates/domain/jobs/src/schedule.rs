@@ -11,11 +11,12 @@ use crate::model::{JobId, NewJob, QueueName};
 use crate::observe;
 use crate::work::Job;
 
-/// Lead of the last tick from which on the clock counts as having been ahead, as in `JobStore::put_schedule`.
+/// Lead of the last tick from which on the clock counts as having been ahead, as in
+/// `JobStore::put_schedule`.
 const MAX_LEAD: Duration = Duration::from_mins(1);
 
-/// A recurring job. Each scheduled time enqueues one job, however many workers have the schedule. If no worker ran for a while,
-/// only the last missed time is made up for.
+/// A recurring job. Each scheduled time enqueues one job, however many workers have the schedule.
+/// If no worker ran for a while, only the last missed time is made up for.
 #[derive(Clone, Debug)]
 pub struct Schedule {
     row: ScheduleRow,
@@ -26,7 +27,8 @@ pub struct Schedule {
 }
 
 impl Schedule {
-    /// Creates a schedule in UTC. Its name identifies it in the database and follows the rules for names of queues.
+    /// Creates a schedule in UTC. Its name identifies it in the database and follows the rules for
+    /// names of queues.
     ///
     /// # Errors
     /// [`Invalid::Cron`]; [`Invalid::Queue`] for the name; the errors of [`Jobs::job`].
@@ -64,7 +66,8 @@ impl Schedule {
         Ok(self)
     }
 
-    /// Enqueues the job if it is due at `now`, by the database's clock, and no other process has enqueued it.
+    /// Enqueues the job if it is due at `now`, by the database's clock, and no other process has
+    /// enqueued it.
     ///
     /// # Errors
     /// Errors of the database. The job stays due, so a later call enqueues it.

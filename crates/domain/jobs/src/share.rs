@@ -1,9 +1,10 @@
 //! Decides how many jobs of each queue and priority the next claim asks for, so that none of them
 //! starves. It does no I/O.
 //!
-//! Queues take turns evenly. Within a queue, each priority with waiting jobs gets at least its share ([`SHARES_PERMILLE`]) of the
-//! claimed jobs. The rest ([`FREE_PERMILLE`]) goes to the most urgent priority. For this choice, a priority counts as one level
-//! more urgent for each aging period that its oldest job has waited. Aging therefore never reduces a share.
+//! Queues take turns evenly. Within a queue, each priority with waiting jobs gets at least its
+//! share ([`SHARES_PERMILLE`]) of the claimed jobs. The rest ([`FREE_PERMILLE`]) goes to the most
+//! urgent priority. For this choice, a priority counts as one level more urgent for each aging
+//! period that its oldest job has waited. Aging therefore never reduces a share.
 //!
 //! The algorithm is stride scheduling. Each priority has a counter, its *pass*, and the priority
 //! with the lowest pass is served next. Each claimed job advances the pass by a step that is
@@ -24,7 +25,8 @@ use crate::backend::{Batch, Quota};
 use crate::model::{Claimed, QueueName};
 use queue::QueueShares;
 
-/// Minimum share of each priority in the jobs that are claimed from its queue, in thousandths, the most urgent first.
+/// Minimum share of each priority in the jobs that are claimed from its queue, in thousandths, the
+/// most urgent first.
 pub const SHARES_PERMILLE: [u64; 10] = [240, 160, 120, 80, 60, 40, 30, 30, 20, 20];
 /// Additional share of the most urgent priority, in thousandths.
 pub const FREE_PERMILLE: u64 = 200;
@@ -48,7 +50,8 @@ pub struct Request {
 }
 
 impl Shares {
-    /// Creates the shares of some queues. [`Duration::MAX`] disables aging; the minimum is one millisecond.
+    /// Creates the shares of some queues. [`Duration::MAX`] disables aging; the minimum is one
+    /// millisecond.
     #[must_use]
     pub fn new(queues: &[QueueName], aging: Duration) -> Self {
         Self {
@@ -151,11 +154,13 @@ impl Shares {
         }
     }
 
-    /// Returns the quotas of the priorities that are expected to have jobs, in the order of their turns.
+    /// Returns the quotas of the priorities that are expected to have jobs, in the order of their
+    /// turns.
     fn turns(&self, max_jobs: u32, favored: &[Option<usize>]) -> Vec<Quota> {
         let mut queues = self.queues.clone();
         let mut quotas: Vec<Quota> = Vec::new();
-        // A queue that was held back will probably get few of its jobs, so its turns do not count against those of the others.
+        // A queue that was held back will probably get few of its jobs, so its turns do not count
+        // against those of the others.
         let mut shared_turns = max_jobs;
         let mut own_turns = vec![max_jobs; queues.len()];
         loop {
@@ -190,7 +195,8 @@ impl Shares {
         queues.any(|queue| queue.name == quota.queue && queue.expects(quota.priority))
     }
 
-    /// Counts passes from the lowest one again, so that an idle queue or priority gains no advantage.
+    /// Counts passes from the lowest one again, so that an idle queue or priority gains no
+    /// advantage.
     fn normalize(&mut self) {
         self.queues.iter_mut().for_each(QueueShares::normalize);
         let expected = self

@@ -1,5 +1,5 @@
-//! States of a job, and the table of all transitions. The databases take the next state of a job from this table, and a test compares
-//! it with the diagrams in the documentation.
+//! States of a job, and the table of all transitions. The databases take the next state of a job
+//! from this table, and a test compares it with the diagrams in the documentation.
 
 use serde::{Deserialize, Serialize};
 

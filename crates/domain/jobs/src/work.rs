@@ -3,11 +3,14 @@ use serde::de::DeserializeOwned;
 
 use crate::model::{InputHash, Policy, Priority, UniqueScope};
 
-/// A kind of job with its arguments and settings. Producers need only this; workers also need a [`Handler`](crate::Handler).
+/// A kind of job with its arguments and settings. Producers need only this; workers also need a
+/// [`Handler`](crate::Handler).
 pub trait Job: Send + Sync + 'static {
-    /// Name of the kind: 1 to 64 of `a`–`z`, `0`–`9`, `-`, `_` and `.`, starting with a letter. It is stored with each job.
+    /// Name of the kind: 1 to 64 of `a`–`z`, `0`–`9`, `-`, `_` and `.`, starting with a letter. It
+    /// is stored with each job.
     const KIND: &'static str;
-    /// Arguments, stored as JSON. A changed type must still be able to read the arguments of waiting jobs.
+    /// Arguments, stored as JSON. A changed type must still be able to read the arguments of
+    /// waiting jobs.
     type Args: Serialize + DeserializeOwned + Send + 'static;
 
     /// Name of the queue.
@@ -34,8 +37,8 @@ pub trait Job: Send + Sync + 'static {
         Weight::default()
     }
 
-    /// Hash of the input, such as the hash of a file. Jobs with the same hash are quarantined together. By default a
-    /// quarantine affects one job only.
+    /// Hash of the input, such as the hash of a file. Jobs with the same hash are quarantined
+    /// together. By default a quarantine affects one job only.
     #[must_use]
     fn input(_args: &Self::Args) -> Option<InputHash> {
         None
@@ -47,7 +50,8 @@ pub trait Job: Send + Sync + 'static {
         None
     }
 
-    /// Key within the queue, and how many jobs with that key may run at the same time. See [`Concurrency`](crate::Concurrency).
+    /// Key within the queue, and how many jobs with that key may run at the same time. See
+    /// [`Concurrency`](crate::Concurrency).
     #[must_use]
     fn concurrency(_args: &Self::Args) -> Option<(String, u16)> {
         None

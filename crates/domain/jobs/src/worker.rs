@@ -36,8 +36,8 @@ pub struct Runner {
 }
 
 impl Runner {
-    /// Creates a worker. Without handlers it claims nothing and only does the maintenance: it finds expired leases, runs
-    /// schedules, deletes old history and measures the queues.
+    /// Creates a worker. Without handlers it claims nothing and only does the maintenance: it finds
+    /// expired leases, runs schedules, deletes old history and measures the queues.
     ///
     /// # Errors
     /// [`Invalid::NoQueue`] if there are handlers but no queues.

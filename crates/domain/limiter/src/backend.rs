@@ -57,7 +57,8 @@ pub trait Backend: Send + Sync + fmt::Debug {
     /// decision for each check, in the same order.
     ///
     /// # Errors
-    /// [`LimiterError::DuplicateBucket`] when two checks name the same bucket; errors of the backend.
+    /// [`LimiterError::DuplicateBucket`] when two checks name the same bucket; errors of the
+    /// backend.
     async fn check(&self, checks: &[Check<'_>]) -> Result<Vec<Decision>, LimiterError>;
 
     /// Charges for work that is already done, even if that takes the bucket below zero. The call is

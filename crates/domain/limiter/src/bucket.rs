@@ -63,7 +63,8 @@ pub struct Level {
 }
 
 impl Shape {
-    /// Constants of a marker: a bucket whose only token is missing while a cost must not be applied again.
+    /// Constants of a marker: a bucket whose only token is missing while a cost must not be applied
+    /// again.
     pub(crate) const MARKER: Self = Self {
         units_per_token: RETRY_WINDOW.as_secs() * 1_000_000,
         units_per_micro: 1,
@@ -81,8 +82,8 @@ impl Shape {
     /// Converts a rate and a burst.
     ///
     /// # Errors
-    /// [`InvalidLimit`] when a value is zero, the period is not an integral number of microseconds, or a bucket would take longer
-    /// than [`MAX_FILL`] to fill or have 2^53 units or more.
+    /// [`InvalidLimit`] when a value is zero, the period is not an integral number of microseconds,
+    /// or a bucket would take longer than [`MAX_FILL`] to fill or have 2^53 units or more.
     pub fn new(rate: Rate, burst: u64) -> Result<Self, InvalidLimit> {
         let period_us = u64::try_from(rate.period().as_micros()).unwrap_or(u64::MAX);
         if rate.tokens() == 0 || burst == 0 || period_us == 0 {
@@ -121,7 +122,8 @@ impl Shape {
         Some(Self { burst, ..self })
     }
 
-    /// One of `by` equal shares; `None` when it is out of bounds. The first shares have the remainder of the burst.
+    /// One of `by` equal shares; `None` when it is out of bounds. The first shares have the
+    /// remainder of the burst.
     pub(crate) fn divided(self, by: u64, which: u64) -> Option<Self> {
         let period = Duration::from_micros(self.units_per_token.checked_mul(by)?);
         let burst = self.burst / by + u64::from(which < self.burst % by);
@@ -152,7 +154,8 @@ impl Shape {
         self.burst * self.units_per_token
     }
 
-    /// Largest debt in units: the refill of [`MAX_DEBT`] or one burst, as far as the arithmetic stays exact.
+    /// Largest debt in units: the refill of [`MAX_DEBT`] or one burst, as far as the arithmetic
+    /// stays exact.
     fn deepest(self) -> u64 {
         let refill = MAX_DEBT.as_micros() * u128::from(self.units_per_micro);
         let exact = (EXACT - 1).saturating_sub(self.full().into());
@@ -258,7 +261,8 @@ impl Bucket {
     pub(crate) fn fill(&mut self, shape: Shape, now_us: u64) {
         let elapsed = now_us.saturating_sub(self.at_us);
         self.add(shape, elapsed.saturating_mul(shape.units_per_micro));
-        // After the clock stepped back, keeping the later moment would add nothing until the clock reaches it again.
+        // After the clock stepped back, keeping the later moment would add nothing until the clock
+        // reaches it again.
         self.at_us = now_us;
     }
 

@@ -13,7 +13,8 @@ pub struct LimiterBuilder {
 }
 
 impl Limiter {
-    /// Starts a builder with default settings. Install the metrics recorder before the limiter is built.
+    /// Starts a builder with default settings. Install the metrics recorder before the limiter is
+    /// built.
     #[must_use]
     pub fn builder() -> LimiterBuilder {
         LimiterBuilder::default()
@@ -41,8 +42,9 @@ impl LimiterBuilder {
         self.with_backend(Arc::new(buckets))
     }
 
-    /// Builds a limiter whose buckets are in Redis. `redis` is a [`RedisConfig`](crate::backend::RedisConfig), or the URL of a
-    /// single server. It succeeds while Redis is unreachable, and connects later.
+    /// Builds a limiter whose buckets are in Redis. `redis` is a
+    /// [`RedisConfig`](crate::backend::RedisConfig), or the URL of a single server. It succeeds
+    /// while Redis is unreachable, and connects later.
     ///
     /// # Errors
     /// As for [`Redis::connect`](crate::backend::Redis::connect).
@@ -57,7 +59,8 @@ impl LimiterBuilder {
         Ok(self.with_backend(Arc::new(buckets)))
     }
 
-    /// Builds a limiter on any backend. While the backend is unavailable, the [`Fallback`](crate::Fallback) of each limit applies.
+    /// Builds a limiter on any backend. While the backend is unavailable, the
+    /// [`Fallback`](crate::Fallback) of each limit applies.
     #[must_use]
     pub fn with_backend(self, backend: Arc<dyn Backend>) -> Limiter {
         let backend = WithFallback::new(backend, self.memory, self.servers, Clock::system());

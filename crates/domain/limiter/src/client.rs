@@ -9,8 +9,9 @@ const SIX_TO_FOUR: u16 = 0x2002;
 
 /// Returns the bucket key of a client: its IPv4 address, or the network of its IPv6 address.
 ///
-/// One client usually controls a whole IPv6 network, and could otherwise get a new bucket for each request. `ipv6_prefix` is the
-/// number of leading bits that identify the network, 0 to 128. For a 6to4 address, it is at most 48.
+/// One client usually controls a whole IPv6 network, and could otherwise get a new bucket for each
+/// request. `ipv6_prefix` is the number of leading bits that identify the network, 0 to 128. For a
+/// 6to4 address, it is at most 48.
 #[must_use]
 pub fn network(client: IpAddr, ipv6_prefix: u8) -> String {
     match client.to_canonical() {

@@ -72,8 +72,8 @@ impl Spent {
     }
 }
 
-/// Counters of all nodes for one bucket. Merging is commutative, associative and idempotent, so the order and the number of messages
-/// do not matter.
+/// Counters of all nodes for one bucket. Merging is commutative, associative and idempotent, so the
+/// order and the number of messages do not matter.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Counter<N> {
     by_node: BTreeMap<N, Spent>,

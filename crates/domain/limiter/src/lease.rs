@@ -28,16 +28,17 @@ pub use manager::{LeaseManager, Order, Step};
 
 use std::time::Duration;
 
-/// Moment at which a holder stops spending a lease that it requested at `sent_us`. The lifetime is shortened by the drift,
-/// because the holder's clock may be slow.
+/// Moment at which a holder stops spending a lease that it requested at `sent_us`. The lifetime is
+/// shortened by the drift, because the holder's clock may be slow.
 #[must_use]
 pub fn holder_end_us(sent_us: u64, lifetime: Duration, drift: f64) -> u64 {
     let share = (1.0 - drift).clamp(0.0, 1.0);
     sent_us.saturating_add(micros(lifetime.mul_f64(share)))
 }
 
-/// Moment at which the store forgets a lease that it granted at `granted_us`. The lifetime is lengthened by the drift, because
-/// the store's clock may be fast, and by 2 µs, because both clocks are read in whole microseconds.
+/// Moment at which the store forgets a lease that it granted at `granted_us`. The lifetime is
+/// lengthened by the drift, because the store's clock may be fast, and by 2 µs, because both clocks
+/// are read in whole microseconds.
 #[must_use]
 pub fn store_end_us(granted_us: u64, lifetime: Duration, drift: f64) -> u64 {
     let share = 1.0 + drift.clamp(0.0, 1.0);

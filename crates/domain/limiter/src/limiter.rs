@@ -188,12 +188,13 @@ impl Limiter {
         self.0.backend.refund(check).await
     }
 
-    /// Gives back the tokens that a check [with this receipt](Check::with_receipt) has taken. A second call changes nothing, and neither
-    /// does a call after the end of a quota's period.
+    /// Gives back the tokens that a check [with this receipt](Check::with_receipt) has taken. A
+    /// second call changes nothing, and neither does a call after the end of a quota's period.
     ///
     /// # Errors
     /// [`LimiterError::InvalidReceipt`] unless the receipt was recorded for this bucket within
-    /// [`RECEIPT_LIFETIME`](crate::RECEIPT_LIFETIME), [`LimiterError::InvalidKey`], and errors of the backend.
+    /// [`RECEIPT_LIFETIME`](crate::RECEIPT_LIFETIME), [`LimiterError::InvalidKey`], and errors of
+    /// the backend.
     pub async fn return_tokens(
         &self,
         limit: &Arc<Limit>,

@@ -16,7 +16,8 @@ use crate::{Check, Decision, LimitName, LimiterError};
 #[cfg(feature = "gossip")]
 pub(crate) use gossip::{bound, buckets, gossip_dropped, view};
 
-/// `stanchion_limiter_shadow_denials_total`: calls that a limit in shadow mode would have denied, by limit.
+/// `stanchion_limiter_shadow_denials_total`: calls that a limit in shadow mode would have denied,
+/// by limit.
 pub(crate) fn shadow_denial(limit: &LimitName) {
     let limit = limit.as_str().to_owned();
     counter!("stanchion_limiter_shadow_denials_total", "limit" => limit).increment(1);
@@ -29,14 +30,16 @@ pub(crate) fn batch(calls: usize) {
     histogram!("stanchion_limiter_batch_calls").record(f64::from(calls));
 }
 
-/// `stanchion_limiter_exact`: 1 if a failover of Redis admits nothing beyond the limits with its current settings.
+/// `stanchion_limiter_exact`: 1 if a failover of Redis admits nothing beyond the limits with its
+/// current settings.
 #[cfg(feature = "redis")]
 pub(crate) fn promise(promise: Promise) {
     let is_exact = promise == Promise::Exact;
     gauge!("stanchion_limiter_exact").set(f64::from(u8::from(is_exact)));
 }
 
-/// `stanchion_limiter_bucket_losses_total`: times that Redis has lost buckets, or could no longer trust them.
+/// `stanchion_limiter_bucket_losses_total`: times that Redis has lost buckets, or could no longer
+/// trust them.
 #[cfg(feature = "redis")]
 pub(crate) fn bucket_losses(count: u64) {
     counter!("stanchion_limiter_bucket_losses_total").increment(count);
@@ -52,7 +55,8 @@ pub(crate) fn lend(outcome: &'static str) {
     counter!("stanchion_limiter_lends_total", "outcome" => outcome).increment(1);
 }
 
-/// `stanchion_limiter_settles_total`: returned leases; `stanchion_limiter_given_back_tokens_total`: their unspent tokens.
+/// `stanchion_limiter_settles_total`: returned leases; `stanchion_limiter_given_back_tokens_total`:
+/// their unspent tokens.
 pub(crate) fn settled(leases: usize, unspent: u64) {
     let leases = u64::try_from(leases).unwrap_or(u64::MAX);
     counter!("stanchion_limiter_settles_total").increment(leases);
@@ -69,8 +73,9 @@ pub(crate) fn leased(before: u64, after: u64) {
     }
 }
 
-/// `stanchion_limiter_decisions_total` by limit and outcome, `stanchion_limiter_bound_tokens` by limit, and
-/// `stanchion_limiter_check_duration_seconds`. Handles are looked up once for each limit and kept.
+/// `stanchion_limiter_decisions_total` by limit and outcome, `stanchion_limiter_bound_tokens` by
+/// limit, and `stanchion_limiter_check_duration_seconds`. Handles are looked up once for each limit
+/// and kept.
 #[derive(Debug)]
 pub(crate) struct Observed {
     by_limit: RwLock<HashMap<LimitName, Arc<Measures>>>,
@@ -108,7 +113,8 @@ impl Observed {
         by_limit.retain(|name, _| is_kept(name));
     }
 
-    /// Registers the counters of a limit. A counter that appears with its first event would hide that event from `rate()`.
+    /// Registers the counters of a limit. A counter that appears with its first event would hide
+    /// that event from `rate()`.
     pub(crate) fn show(&self, name: &LimitName) {
         drop(self.of(name));
     }

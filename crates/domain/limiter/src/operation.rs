@@ -116,8 +116,8 @@ impl Operation {
     /// Requests a lease from a bucket of a store whose clock may drift.
     ///
     /// # Errors
-    /// [`LimiterError::InvalidLease`] and [`LimiterError::CostAboveBurst`] when the request is out of bounds, and
-    /// [`LimiterError::Config`] for a quota.
+    /// [`LimiterError::InvalidLease`] and [`LimiterError::CostAboveBurst`] when the request is out
+    /// of bounds, and [`LimiterError::Config`] for a quota.
     pub(crate) fn lend(
         bucket: BucketRef,
         request: &LeaseRequest<'_>,
@@ -204,7 +204,8 @@ pub(crate) fn bucket_of(limit: &Limit, key: &str) -> BucketRef {
     }
 }
 
-/// The bucket of a check, with its receipt. The receipt's key names the bucket, so that no other one can use it.
+/// The bucket of a check, with its receipt. The receipt's key names the bucket, so that no other
+/// one can use it.
 fn bucket_with_receipt(check: &Check<'_>) -> BucketRef {
     let namespace = check.limit().namespace();
     let receipt = |receipt| format!("{namespace}#receipts:{receipt}:{}", check.key());

@@ -1,13 +1,15 @@
 //! How many tokens does a bucket have if the backend has no record of it? Pure.
 //!
-//! Assuming a full bucket would grant an extra burst after each restart of Redis. Assuming an empty one would reject every new customer. So we
-//! compute how many tokens it can have earned in the worst case.
+//! Assuming a full bucket would grant an extra burst after each restart of Redis. Assuming an empty
+//! one would reject every new customer. So we compute how many tokens it can have earned in the
+//! worst case.
 //!
-//! A backend knows all tokens that were spent since its own start. If the limit is younger than that, an unknown bucket was never used, and is
-//! full. Otherwise it may have been empty at that start: with 10 tokens a minute and a Redis that restarted 30 seconds ago, it has 5.
+//! A backend knows all tokens that were spent since its own start. If the limit is younger than
+//! that, an unknown bucket was never used, and is full. Otherwise it may have been empty at that
+//! start: with 10 tokens a minute and a Redis that restarted 30 seconds ago, it has 5.
 //!
-//! The rate may have changed in the meantime, so a limit keeps a history of its versions. The same history tells a known bucket at which moment
-//! a new rate began to apply.
+//! The rate may have changed in the meantime, so a limit keeps a history of its versions. The same
+//! history tells a known bucket at which moment a new rate began to apply.
 
 use std::fmt;
 use std::sync::Arc;
@@ -98,7 +100,8 @@ impl LimitHistory {
         })
     }
 
-    /// Whole tokens at the last change in a bucket that was empty at `at_us`, and the later of both moments.
+    /// Whole tokens at the last change in a bucket that was empty at `at_us`, and the later of both
+    /// moments.
     fn refill(&self, mut at_us: u64) -> (u64, u64) {
         let mut tokens = 0;
         for (&(_, shape), &(until_us, _)) in self.versions.iter().zip(self.versions.iter().skip(1))
@@ -168,10 +171,12 @@ impl Origin {
         self.versions().last().map_or(0, |(since_us, _)| *since_us)
     }
 
-    /// Returns the moments and shapes of the versions that a bucket has missed since its last use at `at_us`.
+    /// Returns the moments and shapes of the versions that a bucket has missed since its last use
+    /// at `at_us`.
     ///
-    /// The version of that use is included if the bucket `is_outdated`, because a server may have used it before it learned of
-    /// the change. A change that is not in the history, or in the future of this clock, must be applied at `now_us` afterwards.
+    /// The version of that use is included if the bucket `is_outdated`, because a server may have
+    /// used it before it learned of the change. A change that is not in the history, or in the
+    /// future of this clock, must be applied at `now_us` afterwards.
     pub(crate) fn missed(
         &self,
         is_outdated: bool,
@@ -186,9 +191,11 @@ impl Origin {
         missed.take_while(move |&(since_us, _)| since_us <= now_us)
     }
 
-    /// Whether the buckets start empty at a moment that this clock has not reached, because a clock was ahead at the limit's creation.
+    /// Whether the buckets start empty at a moment that this clock has not reached, because a clock
+    /// was ahead at the limit's creation.
     ///
-    /// An unknown bucket would then stay empty. The limit evidently exists, so a backend stores the bucket, and fills it from now on.
+    /// An unknown bucket would then stay empty. The limit evidently exists, so a backend stores the
+    /// bucket, and fills it from now on.
     pub(crate) fn is_ahead(&self, start: Start, now_us: u64) -> bool {
         let history = self.history.as_ref();
         self.initial == Initial::Empty

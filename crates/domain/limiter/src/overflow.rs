@@ -1,13 +1,15 @@
 //! Overflow buckets, which the keys of a limit share while it has no room for their own. Pure.
 //!
-//! An overflow bucket pays for all its keys, so it never holds more than any of them would. A key that gets its own bucket starts
-//! with a copy of it. Each key therefore keeps its limit while it moves between the two.
+//! An overflow bucket pays for all its keys, so it never holds more than any of them would. A key
+//! that gets its own bucket starts with a copy of it. Each key therefore keeps its limit while it
+//! moves between the two.
 
 use std::net::IpAddr;
 
 /// Selects one of the 256 overflow buckets of a limit.
 ///
-/// The addresses of an IPv4 /16 or an IPv6 /32 network get the same one, so that a flood from one network leaves the others alone.
+/// The addresses of an IPv4 /16 or an IPv6 /32 network get the same one, so that a flood from one
+/// network leaves the others alone.
 pub(crate) fn slot(key: &str) -> u8 {
     let address = key.split('/').next().and_then(|text| text.parse().ok());
     let hash = match address {

@@ -46,8 +46,8 @@ impl OwnedCheck {
 
 /// Decisions of all limits of one call, and the HTTP header fields for the client.
 ///
-/// The fields are those of the IETF draft *RateLimit header fields for HTTP*, structured by RFC 9651. Limits in shadow mode are
-/// not shown.
+/// The fields are those of the IETF draft *RateLimit header fields for HTTP*, structured by
+/// RFC 9651. Limits in shadow mode are not shown.
 #[derive(Clone, Debug)]
 pub struct Verdict {
     decisions: Vec<(Arc<Limit>, Decision)>,
@@ -185,7 +185,8 @@ fn window_seconds(limit: &Limit) -> u64 {
     u64::try_from(window_us.div_ceil(1_000_000)).unwrap_or(u64::MAX)
 }
 
-/// Time until the bucket has one more whole token; zero if it is full. A quota gets all of its tokens when it resets.
+/// Time until the bucket has one more whole token; zero if it is full. A quota gets all of its
+/// tokens when it resets.
 fn until_next_token(limit: &Limit, decision: &Decision) -> Duration {
     if limit.quota().is_some() {
         return decision.reset_after;

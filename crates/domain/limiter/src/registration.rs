@@ -13,7 +13,8 @@ use crate::ServerCount;
 
 /// Interval at which a server renews its registration.
 pub const RENEW_EVERY: Duration = Duration::from_secs(10);
-/// Age at which a registration expires, by the database's clock. A crashed server is counted for as long.
+/// Age at which a registration expires, by the database's clock. A crashed server is counted for as
+/// long.
 const EXPIRY: Duration = Duration::from_secs(30);
 
 /// Registration of one server. Cheap to clone.
@@ -25,8 +26,8 @@ pub struct Registration {
     renewals: Arc<Mutex<Renewals>>,
 }
 
-/// Recent renewals of this server. After an outage of the database, other servers have expired although they run. Their number is
-/// known again when they had time to renew.
+/// Recent renewals of this server. After an outage of the database, other servers have expired
+/// although they run. Their number is known again when they had time to renew.
 #[derive(Debug, Default)]
 struct Renewals {
     last: Option<Duration>,
@@ -61,7 +62,8 @@ impl Registration {
         }
     }
 
-    /// Renews the registration, deletes expired ones and returns the number of registered servers, this one included.
+    /// Renews the registration, deletes expired ones and returns the number of registered servers,
+    /// this one included.
     ///
     /// For 30 seconds after the start or a database outage, the [`ServerCount`] can only rise,
     /// because other servers may not have renewed yet.
@@ -88,7 +90,8 @@ impl Registration {
         Ok(servers)
     }
 
-    /// Raises the [`ServerCount`] if servers have registered since the last renewal. It only reads, so it can run every second.
+    /// Raises the [`ServerCount`] if servers have registered since the last renewal. It only reads,
+    /// so it can run every second.
     ///
     /// # Errors
     /// Those of the database. The last count remains.

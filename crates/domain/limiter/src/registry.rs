@@ -1,7 +1,7 @@
 //! All limits of a server: those in the database and those of the configuration.
 //!
-//! A change is stored together with an entry on the change feed. Every server follows the feed and reloads the limits after a
-//! change, so no restart is needed.
+//! A change is stored together with an entry on the change feed. Every server follows the feed and
+//! reloads the limits after a change, so no restart is needed.
 
 mod change;
 mod history;
@@ -121,7 +121,8 @@ pub enum RegistryError {
 
 /// Limits of the configuration and of the database. Cheap to clone.
 ///
-/// [`Registry::reload`] passes them to the [`Limiter`], and [`Registry::follow`] does so after each change.
+/// [`Registry::reload`] passes them to the [`Limiter`], and [`Registry::follow`] does so after each
+/// change.
 #[derive(Clone, Debug)]
 pub struct Registry(Arc<Inner>);
 
@@ -212,8 +213,8 @@ impl Registry {
         Ok(find.read(&self.0.store, stored).await?.pop())
     }
 
-    /// Creates or replaces a limit, and returns whether it is new. It takes effect here immediately, and on other servers when they
-    /// read the change feed.
+    /// Creates or replaces a limit, and returns whether it is new. It takes effect here
+    /// immediately, and on other servers when they read the change feed.
     ///
     /// # Errors
     /// A [`RegistryError`] if the limit could not be stored.
@@ -261,7 +262,8 @@ impl Registry {
         Ok(version)
     }
 
-    /// Reads the stored limits and passes all limits to the limiter, each with its [`LimitHistory`](crate::LimitHistory).
+    /// Reads the stored limits and passes all limits to the limiter, each with its
+    /// [`LimitHistory`](crate::LimitHistory).
     ///
     /// # Errors
     /// Those of the database. The limiter keeps its limits then.
@@ -290,7 +292,8 @@ impl Registry {
             .iter_mut()
             .filter(|limit| !self.is_fixed(limit.name()))
         {
-            // No store has to find the buckets of a deleted limit. They are never used again, and expire when they are full.
+            // No store has to find the buckets of a deleted limit. They are never used again, and
+            // expire when they are full.
             let created_us = limit
                 .origin()
                 .history
@@ -313,7 +316,8 @@ impl Registry {
         Ok(())
     }
 
-    /// Reloads after a stored change. An error is only logged, because [`Registry::follow`] reloads as well.
+    /// Reloads after a stored change. An error is only logged, because [`Registry::follow`] reloads
+    /// as well.
     async fn reload_soon(&self) {
         if let Err(error) = self.reload().await {
             tracing::warn!(%error, "cannot read the changed limits; they will take effect later");
@@ -351,7 +355,8 @@ impl Edit<'_> {
         self.change.find().await
     }
 
-    /// Adds statements that run last in the transaction, such as the insert of an audit entry. They are skipped if nothing changes.
+    /// Adds statements that run last in the transaction, such as the insert of an audit entry. They
+    /// are skipped if nothing changes.
     #[must_use]
     pub fn if_changed(mut self, queries: Vec<Query>) -> Self {
         self.change = self.change.if_changed(queries);

@@ -2,7 +2,8 @@ use std::num::NonZeroU16;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, Ordering};
 
-/// Number of servers that share the limits, as last counted. Cheap to clone; all clones see the same number.
+/// Number of servers that share the limits, as last counted. Cheap to clone; all clones see the
+/// same number.
 #[derive(Clone, Debug)]
 pub struct ServerCount(Arc<AtomicU16>);
 

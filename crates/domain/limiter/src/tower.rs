@@ -1,5 +1,5 @@
-//! A layer for axum, tonic and other HTTP services. An [`Extract`] derives checks from a request, and the layer forwards the
-//! request only if all limits allow it.
+//! A layer for axum, tonic and other HTTP services. An [`Extract`] derives checks from a request,
+//! and the layer forwards the request only if all limits allow it.
 //!
 //! ```
 //! use axum::Router;
@@ -31,7 +31,8 @@
 //!
 //! [`PerClient`] is the [`Extract`] for a limit by client address.
 //!
-//! With tonic, use `Server::builder().layer(…)`. A denied gRPC call gets the status `RESOURCE_EXHAUSTED` (8).
+//! With tonic, use `Server::builder().layer(…)`. A denied gRPC call gets the status
+//! `RESOURCE_EXHAUSTED` (8).
 
 mod per_client;
 mod refusal;
@@ -71,9 +72,10 @@ where
 
 /// Puts limits in front of a service.
 ///
-/// The response to a limited request has the fields [`POLICY`] and [`STATE`]. A denied request gets 429 with `Retry-After` and an
-/// empty body. While the backend is unavailable, requests get 503 unless [`WithFallback`](crate::backend::WithFallback) decides
-/// otherwise. Both responses carry their [`Refusal`] as an extension, for outer layers.
+/// The response to a limited request has the fields [`POLICY`] and [`STATE`]. A denied request gets
+/// 429 with `Retry-After` and an empty body. While the backend is unavailable, requests get 503
+/// unless [`WithFallback`](crate::backend::WithFallback) decides otherwise. Both responses carry
+/// their [`Refusal`] as an extension, for outer layers.
 #[derive(Debug)]
 pub struct LimitLayer<E> {
     limiter: Limiter,

@@ -1,8 +1,9 @@
 //! Illustrations of the demo products.
 //!
-//! Each drawing is an SVG file in `demo/`, so that a browser can show it. The files use a small subset of SVG: a list of `path` elements,
-//! each with `fill` or with `stroke` and `stroke-width`, and optionally with `opacity` and `clip-path`. A paint is `#rrggbb`, or
-//! `currentColor` for the color of the product. All files have the same `viewBox`, and round ends of lines.
+//! Each drawing is an SVG file in `demo/`, so that a browser can show it. The files use a small
+//! subset of SVG: a list of `path` elements, each with `fill` or with `stroke` and `stroke-width`,
+//! and optionally with `opacity` and `clip-path`. A paint is `#rrggbb`, or `currentColor` for the
+//! color of the product. All files have the same `viewBox`, and round ends of lines.
 
 use roxmltree::{Document, Node};
 use zeno::{Cap, Join, Mask, Placement, Stroke, Transform};

@@ -75,8 +75,9 @@ impl Hasher {
 
 /// Name of a stored file: one path segment of ASCII letters, digits, `-` and `.`.
 ///
-/// The name contains the hash of the file, so its content never changes and can be verified without any other record.
-/// It also shows whether the file is an original. Originals are private, because their metadata can contain a location.
+/// The name contains the hash of the file, so its content never changes and can be verified without
+/// any other record. It also shows whether the file is an original. Originals are private, because
+/// their metadata can contain a location.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Key {
     /// An original: `o-` and the hash of its bytes.

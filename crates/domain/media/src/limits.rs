@@ -6,14 +6,15 @@ use serde::{Deserialize, Serialize};
 pub struct ImageLimits {
     /// Bytes of the file. Default: 25 MB.
     pub bytes: u64,
-    /// Pixels. Default: 220 million. It only bounds the time for decoding; below it, `memory_bytes` decides.
+    /// Pixels. Default: 220 million. It only bounds the time for decoding; below it, `memory_bytes`
+    /// decides.
     pub pixels: u64,
     /// Pixels of the longer side. Default: 65,535, the limit of JPEG.
     pub side: u32,
     /// Frames of an animation. Default: 1,000.
     pub frames: u32,
-    /// Scans of a JPEG. Default: 100. A scan can be a few bytes long, but a decoder processes the whole image for it.
-    /// A large image can have fewer, because pixels × scans is limited too.
+    /// Scans of a JPEG. Default: 100. A scan can be a few bytes long, but a decoder processes the
+    /// whole image for it. A large image can have fewer, because pixels × scans is limited too.
     pub scans: u32,
     /// Segments, chunks without pixels, or extensions. Default: 10,000.
     pub parts: u32,

@@ -16,13 +16,15 @@ pub struct Pipeline {
 }
 
 impl Pipeline {
-    /// Checks the header of an image without decoding it. The time is linear in the number of bytes, the memory is constant.
+    /// Checks the header of an image without decoding it. The time is linear in the number of
+    /// bytes, the memory is constant.
     ///
-    /// A [prefix](Extent::Prefix) is enough for most checks, but the whole image can still be rejected afterwards.
+    /// A [prefix](Extent::Prefix) is enough for most checks, but the whole image can still be
+    /// rejected afterwards.
     ///
     /// # Errors
-    /// The reason for rejecting the image. [`MediaError::PrefixTooShort`] if the header is longer than the prefix, which is rare
-    /// with [`PREFIX_BYTES`](crate::PREFIX_BYTES).
+    /// The reason for rejecting the image. [`MediaError::PrefixTooShort`] if the header is longer
+    /// than the prefix, which is rare with [`PREFIX_BYTES`](crate::PREFIX_BYTES).
     pub fn probe(&self, bytes: &[u8], extent: Extent) -> Result<ImageInfo, MediaError> {
         Ok(self.fit(bytes, extent)?.0)
     }
@@ -41,9 +43,11 @@ impl Pipeline {
 
     /// Decodes an image once and returns all renditions in one encoding, the widest first.
     ///
-    /// An image that would exceed the memory limit gets no rendition wider than the default recipe's. Larger widths thus reject no image.
+    /// An image that would exceed the memory limit gets no rendition wider than the default
+    /// recipe's. Larger widths thus reject no image.
     ///
-    /// Call it in a separate process with limits for memory and time. The probe bounds both, but a decoder can have errors.
+    /// Call it in a separate process with limits for memory and time. The probe bounds both, but a
+    /// decoder can have errors.
     ///
     /// # Errors
     /// The reason for rejecting the image, or [`MediaError::Failed`].
@@ -66,7 +70,8 @@ impl Pipeline {
             let raster = resize::resize(&base, rendition.size())?;
             let bytes = encode::encode(&raster, encoding, &recipe)?;
             rendered.push(EncodedRendition { rendition, bytes });
-            // The next rendition is made from this one if it is wide enough, because resizing a smaller image is faster.
+            // The next rendition is made from this one if it is wide enough, because resizing a
+            // smaller image is faster.
             let next = renditions.peek().map_or(u32::MAX, |next| next.width);
             if rendition.width >= recipe.with_headroom(next) {
                 base = raster;

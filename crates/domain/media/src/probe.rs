@@ -16,7 +16,8 @@ use cursor::Cursor;
 pub(crate) use jpeg::color_transform;
 use memory::DecoderMemory;
 
-/// Length of a prefix that contains the header of nearly every image, including a large color profile.
+/// Length of a prefix that contains the header of nearly every image, including a large color
+/// profile.
 pub const PREFIX_BYTES: usize = 1 << 20;
 
 /// Result of the reader for one format.

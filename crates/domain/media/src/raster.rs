@@ -91,7 +91,8 @@ impl Raster {
     }
 }
 
-/// Scales an image down row by row, so that it is never completely in memory. Each result is the mean of a square of pixels.
+/// Scales an image down row by row, so that it is never completely in memory. Each result is the
+/// mean of a square of pixels.
 ///
 /// Colors are weighted with their opacity, so that transparent pixels do not tint their neighbors.
 pub(crate) struct Downscaler {
@@ -107,7 +108,8 @@ impl Downscaler {
     /// Scales images of the size `stored` down by a divisor of 1 to 32.
     pub(crate) fn new(stored: Size, divisor: u32, channels: Channels) -> Self {
         let size = crate::scale::scaled(stored, divisor);
-        // A sum fits into 32 bits: a square has at most 1,024 pixels, and a weighted value is at most 255 × 255.
+        // A sum fits into 32 bits: a square has at most 1,024 pixels, and a weighted value is at
+        // most 255 × 255.
         let cells = size.width as usize * channels.count();
         Self {
             stored,

@@ -89,7 +89,8 @@ impl Rendition {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Recipe {
-    /// 1 to 8 widths of 1 to 4,096 pixels. Renditions keep the proportions of the original and are never wider.
+    /// 1 to 8 widths of 1 to 4,096 pixels. Renditions keep the proportions of the original and are
+    /// never wider.
     pub widths: Vec<u32>,
     /// Library for JPEG. Default: the fastest of this build.
     pub jpeg_codec: JpegCodec,
@@ -99,9 +100,11 @@ pub struct Recipe {
     pub webp_quality: u8,
     /// Red, green and blue behind transparent parts, for encodings without opacity.
     pub background: [u8; 3],
-    /// Smallest width of the source of a rendition, in percent of the width of the rendition, 100 to 400.
+    /// Smallest width of the source of a rendition, in percent of the width of the rendition, 100
+    /// to 400.
     ///
-    /// A decoder scales down quickly, but with a simple filter. The last step therefore uses a better filter.
+    /// A decoder scales down quickly, but with a simple filter. The last step therefore uses a
+    /// better filter.
     pub headroom_percent: u32,
 }
 
@@ -147,8 +150,8 @@ impl Recipe {
 
     /// Returns the renditions of an upright image in one encoding, the widest first.
     ///
-    /// Widths above the width of the image are replaced by a single rendition in its own width. The renditions of a very tall
-    /// image are narrower, so that they have at most 16,383 rows.
+    /// Widths above the width of the image are replaced by a single rendition in its own width. The
+    /// renditions of a very tall image are narrower, so that they have at most 16,383 rows.
     pub fn renditions(&self, upright: Size, encoding: Encoding) -> Vec<Rendition> {
         let widest = self.widest(upright);
         let mut widths: Vec<u32> = self

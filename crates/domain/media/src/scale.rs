@@ -1,6 +1,7 @@
 //! Scale at which an image is decoded.
 //!
-//! It depends only on the image and the recipe, so that a rendition has the same bytes on every machine.
+//! It depends only on the image and the recipe, so that a rendition has the same bytes on every
+//! machine.
 
 use crate::{Format, Recipe, Size};
 
@@ -26,7 +27,8 @@ pub(crate) fn divisor(format: Format, upright: Size, recipe: &Recipe) -> u32 {
     }
 }
 
-/// Returns the most pixels that are decoded of this image or of a smaller one with the same proportions.
+/// Returns the most pixels that are decoded of this image or of a smaller one with the same
+/// proportions.
 ///
 /// The divisor grows in steps, so a smaller image can have more decoded pixels.
 pub(crate) fn max_pixels(format: Format, upright: Size, recipe: &Recipe) -> u64 {

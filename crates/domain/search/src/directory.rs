@@ -1,4 +1,5 @@
-//! The files of an index. They are a cache, so they are checked when they are opened instead of being flushed when they are written.
+//! The files of an index. They are a cache, so they are checked when they are opened instead of
+//! being flushed when they are written.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
@@ -43,7 +44,8 @@ impl Location {
             .transpose()
     }
 
-    /// Creates a directory for a new index. The older ones are deleted, which does not disturb readers that have mapped their files.
+    /// Creates a directory for a new index. The older ones are deleted, which does not disturb
+    /// readers that have mapped their files.
     pub(crate) fn create(&self) -> tantivy::Result<Box<dyn Directory>> {
         let Some((root, _)) = &self.0 else {
             return Ok(Box::new(RamDirectory::create()));
@@ -80,7 +82,8 @@ fn open(path: PathBuf) -> tantivy::Result<Box<dyn Directory>> {
     Ok(Box::new(Unsynced { mapped, path }))
 }
 
-/// A directory of mapped files without `fsync`, which would take most of the time of a commit and delay the commits of SQLite.
+/// A directory of mapped files without `fsync`, which would take most of the time of a commit and
+/// delay the commits of SQLite.
 #[derive(Clone, Debug)]
 struct Unsynced {
     mapped: MmapDirectory,
@@ -111,7 +114,8 @@ impl Directory for Unsynced {
     }
 
     fn delete(&self, path: &Path) -> Result<(), DeleteError> {
-        // Tantivy remembers every file that it has ever mapped, and only this call makes it forget the closed ones.
+        // Tantivy remembers every file that it has ever mapped, and only this call makes it forget
+        // the closed ones.
         self.mapped.get_cache_info();
         self.mapped.delete(path)
     }

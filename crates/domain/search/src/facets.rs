@@ -14,7 +14,8 @@ use crate::searcher::{Filter, Selection};
 use crate::snapshot::{Docs, Snapshot};
 use crate::terms::NaturalKey;
 
-/// Name of the facet of categories. In the index, they are the values of an attribute with an empty name.
+/// Name of the facet of categories. In the index, they are the values of an attribute with an empty
+/// name.
 const CATEGORY: &str = "category";
 /// Name that stands for the most common attributes, and their number.
 const COMMON: (&str, usize) = ("*", 8);
@@ -25,7 +26,8 @@ type Counts<'a> = BTreeMap<&'a str, HashMap<&'a str, Tally<'a>>>;
 #[derive(Default)]
 struct Tally<'a> {
     products: usize,
-    /// The first `name:value` that was found, and any other spellings, each with its number of products.
+    /// The first `name:value` that was found, and any other spellings, each with its number of
+    /// products.
     first: (&'a str, usize),
     others: Vec<(&'a str, usize)>,
 }
@@ -80,7 +82,8 @@ pub(crate) fn facets(
     facets
 }
 
-/// Lists the requested names once each. `*` adds the filtered attributes, so that a shopper can deselect them, and the most common ones.
+/// Lists the requested names once each. `*` adds the filtered attributes, so that a shopper can
+/// deselect them, and the most common ones.
 fn names<'a>(query: &'a Query, counts: &Counts<'a>, total: usize) -> Vec<&'a str> {
     let mut names: Vec<&str> = Vec::new();
     for name in &query.facets {
@@ -191,7 +194,8 @@ fn number_range(counts: &HashMap<&str, Tally<'_>>) -> Option<NumberRange> {
     })
 }
 
-/// Sorts the values if most of them are sizes or numbers. The others, such as `One size`, follow in their current order.
+/// Sorts the values if most of them are sizes or numbers. The others, such as `One size`, follow in
+/// their current order.
 fn in_natural_order(values: Vec<FacetValue>) -> Vec<FacetValue> {
     let mut keyed: Vec<_> = values
         .into_iter()
@@ -207,7 +211,8 @@ fn in_natural_order(values: Vec<FacetValue>) -> Vec<FacetValue> {
     keyed.into_iter().map(|(_, value)| value).collect()
 }
 
-/// Counts all values in one pass. The variants of a product are adjacent, so it is enough to remember the last product of each value.
+/// Counts all values in one pass. The variants of a product are adjacent, so it is enough to
+/// remember the last product of each value.
 fn count<'a>(index: &'a Snapshot, docs: &Docs) -> Counts<'a> {
     let mut counts = Counts::new();
     for segment in index.segments.iter() {

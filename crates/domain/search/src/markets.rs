@@ -1,7 +1,8 @@
 //! Searches with the prices and the assortment of a market.
 //!
-//! A new exchange rate changes every price, and indexing a million variants again would take a minute. So documents hold only the inputs
-//! of a price. The first search in a new version of a market derives its prices, and each segment keeps them for later searches.
+//! A new exchange rate changes every price, and indexing a million variants again would take a
+//! minute. So documents hold only the inputs of a price. The first search in a new version of a
+//! market derives its prices, and each segment keeps them for later searches.
 
 use std::fmt;
 use std::sync::Arc;
@@ -17,7 +18,8 @@ use crate::postings::BITS;
 use crate::schema::{MARKET_NUMBERS, OWN_PRICES};
 use crate::snapshot::{Docs, Segment, Snapshot};
 
-/// Number of markets whose prices a segment keeps. Each needs a little over 8 bytes for each variant.
+/// Number of markets whose prices a segment keeps. Each needs a little over 8 bytes for each
+/// variant.
 pub(crate) const CACHED_MARKETS: usize = 128;
 
 /// A market's key and version.
@@ -123,7 +125,8 @@ pub(crate) struct MarketColumns {
     pub(crate) block_prices: Vec<PriceRange>,
     pub(crate) for_sale: FixedBitSet,
     pub(crate) on_sale: FixedBitSet,
-    /// The rows of the products that still have an image without the variants that are not for sale.
+    /// The rows of the products that still have an image without the variants that are not for
+    /// sale.
     pub(crate) with_image: FixedBitSet,
 }
 
@@ -183,7 +186,8 @@ impl MarketColumns {
 }
 
 impl Snapshot {
-    /// Returns a copy whose segments have the columns of a market. Simultaneous searches wait for the one that derives them.
+    /// Returns a copy whose segments have the columns of a market. Simultaneous searches wait for
+    /// the one that derives them.
     pub(crate) fn in_market(&self, market: &Market) -> Result<Self, SearchError> {
         let id: MarketId = (market.key.as_str().into(), market.version);
         let mut segments = self.segments.to_vec();
@@ -201,7 +205,8 @@ impl Snapshot {
         Ok(copy)
     }
 
-    /// Returns those of the documents that are in one of the market's sets, or with `wanted == false` those that are not.
+    /// Returns those of the documents that are in one of the market's sets, or with
+    /// `wanted == false` those that are not.
     pub(crate) fn in_market_set(
         &self,
         set: impl Fn(&MarketColumns) -> &FixedBitSet,

@@ -1,7 +1,8 @@
 //! The products that match a text, and their relevance.
 //!
-//! The relevance of a hit depends only on the product, the text and the [`Plan`] in the cursor. BM25 would also depend on deleted documents,
-//! so it would differ between servers, and a cursor could not continue on another one.
+//! The relevance of a hit depends only on the product, the text and the [`Plan`] in the cursor.
+//! BM25 would also depend on deleted documents, so it would differ between servers, and a cursor
+//! could not continue on another one.
 
 mod types;
 mod typos;
@@ -26,8 +27,8 @@ pub(crate) struct Matches {
     words: Vec<Word>,
     /// Documents whose name, SKU or barcode is the text.
     whole: Docs,
-    /// For each pair of neighbors in the text, the documents that have them as neighbors in their name. A name that completes a trailing
-    /// stop word counts like one more pair.
+    /// For each pair of neighbors in the text, the documents that have them as neighbors in their
+    /// name. A name that completes a trailing stop word counts like one more pair.
     neighbors: Vec<Docs>,
     /// For each stop word of the text, the documents that have it in their name.
     stop_words: Vec<Docs>,
@@ -64,7 +65,8 @@ impl Matches {
         Ok(matches)
     }
 
-    /// Makes the decisions of a first page: it corrects typos, drops words if it must, and keeps only the best kind of match.
+    /// Makes the decisions of a first page: it corrects typos, drops words if it must, and keeps
+    /// only the best kind of match.
     fn read_and_plan(index: &Snapshot, query: &Query, visible: &Docs) -> Result<Self, SearchError> {
         let mut matches = Self::read(index, query, Plan::default(), visible)?;
         if matches.whole.is_clear() {
@@ -98,8 +100,8 @@ impl Matches {
         Ok(matches)
     }
 
-    /// Whether `docs` have the last word only in their description, while it starts a word in another match's name or labels. Any prose
-    /// has the `be` of `black belt`.
+    /// Whether `docs` have the last word only in their description, while it starts a word in
+    /// another match's name or labels. Any prose has the `be` of `black belt`.
     fn is_unfinished(&self, index: &Snapshot, docs: &Docs) -> bool {
         let Some(last) = self.words(false).last() else {
             return false;
@@ -178,7 +180,8 @@ impl Matches {
         docs
     }
 
-    /// Drops words if no product of the wanted type has them all. It keeps a SKU or a barcode, or else the type.
+    /// Drops words if no product of the wanted type has them all. It keeps a SKU or a barcode, or
+    /// else the type.
     fn drop_words(
         &mut self,
         index: &Snapshot,
@@ -212,7 +215,8 @@ impl Matches {
         Ok(())
     }
 
-    /// Chooses the words that the best of the `candidates` lack. It drops as few as it can, and prefers to keep the rare ones.
+    /// Chooses the words that the best of the `candidates` lack. It drops as few as it can, and
+    /// prefers to keep the rare ones.
     fn words_to_drop(&self, index: &Snapshot, candidates: &Docs) -> u16 {
         let at_least = self.at_least(index, candidates);
         let Some(best) = at_least.iter().skip(1).rfind(|docs| !docs.is_clear()) else {
@@ -248,8 +252,8 @@ impl Matches {
         best.map_or(0, |(_, dropped, _)| *dropped)
     }
 
-    /// Returns a weight for each word. Their sum rates a set of words by its size, then by whether it has the type of product, and then by
-    /// its inverse document frequencies.
+    /// Returns a weight for each word. Their sum rates a set of words by its size, then by whether
+    /// it has the type of product, and then by its inverse document frequencies.
     fn weights(&self, index: &Snapshot) -> Vec<u32> {
         let weight = |(at, word): (usize, &Word)| {
             let products = index.count_products(word.docs()).max(1);
@@ -268,7 +272,8 @@ impl Matches {
             .sum()
     }
 
-    /// Returns sets of products that match weakly or lack words, each larger and worse than the one before, and a function that ranks them.
+    /// Returns sets of products that match weakly or lack words, each larger and worse than the one
+    /// before, and a function that ranks them.
     pub(crate) fn partial(
         &self,
         index: &Snapshot,
@@ -309,8 +314,9 @@ impl Matches {
         at_least
     }
 
-    /// Returns a part of `docs` that has at least `count` products and is more relevant than all the rest, so that only it must be ranked.
-    /// For example, if enough products have all words in their name, those that have one only in a label cannot be on the page.
+    /// Returns a part of `docs` that has at least `count` products and is more relevant than all
+    /// the rest, so that only it must be ranked. For example, if enough products have all words in
+    /// their name, those that have one only in a label cannot be on the page.
     pub(crate) fn leaders(&self, index: &Snapshot, docs: &Docs, count: usize) -> Option<Docs> {
         if self.words.is_empty() {
             return None;

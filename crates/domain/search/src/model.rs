@@ -138,7 +138,8 @@ pub struct Query {
     /// rule adds only variants with this status, unless `includes_weak_matches` is set too.
     #[serde(skip)]
     pub public_status: Option<String>,
-    /// Statuses of the variants that the caller may see. Other variants have no effect on the results.
+    /// Statuses of the variants that the caller may see. Other variants have no effect on the
+    /// results.
     pub statuses: Vec<String>,
     /// Only variants with one of these SKUs match. An empty set does not filter.
     pub skus: BTreeSet<String>,
@@ -226,7 +227,8 @@ impl Featured {
 }
 
 impl Query {
-    /// Iterates over the names of the attributes that it filters by. A name can occur several times.
+    /// Iterates over the names of the attributes that it filters by. A name can occur several
+    /// times.
     pub(crate) fn filtered_attributes(&self) -> impl Iterator<Item = &str> {
         self.attributes
             .keys()
@@ -234,7 +236,8 @@ impl Query {
             .map(String::as_str)
     }
 
-    /// Hashes everything that selects and orders the hits. A [`Cursor`] is valid only for a query with the same hash.
+    /// Hashes everything that selects and orders the hits. A [`Cursor`] is valid only for a query
+    /// with the same hash.
     ///
     /// When you add a field to [`Query`], skip it in the serialization while it has its default
     /// value. Otherwise an upgrade would invalidate all cursors.
@@ -254,7 +257,8 @@ pub struct Cursor {
     pub(crate) last: Key<String>,
 }
 
-/// The decisions about a text that depend on the catalog. Later pages repeat them, even if the catalog has changed.
+/// The decisions about a text that depend on the catalog. Later pages repeat them, even if the
+/// catalog has changed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Plan {
     pub(crate) corrected: BTreeMap<String, String>,
@@ -301,7 +305,8 @@ pub(crate) enum TypeRule {
     Anywhere,
     /// In the name or the labels, even if other words need the description.
     Label,
-    /// Like `Label`. If it is in the name, it must also be the head of that name, or of a product whose main category lists the hit.
+    /// Like `Label`. If it is in the name, it must also be the head of that name, or of a product
+    /// whose main category lists the hit.
     Head,
 }
 

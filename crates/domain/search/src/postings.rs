@@ -16,8 +16,9 @@ const CACHED: usize = 1_024;
 const TERM_COST: usize = 100;
 pub(crate) const BITS: usize = Block::BITS as usize;
 
-/// The postings of a segment, with a cache for the terms and prefixes that many documents have. Without it, unpacking the lists of words
-/// such as `for` and `in` would be half of the time of a search. A segment never changes, so the cache needs no invalidation.
+/// The postings of a segment, with a cache for the terms and prefixes that many documents have.
+/// Without it, unpacking the lists of words such as `for` and `in` would be half of the time of a
+/// search. A segment never changes, so the cache needs no invalidation.
 pub(crate) struct Postings {
     reader: SegmentReader,
     /// Sets by field, text, and whether the text is a prefix.
@@ -66,7 +67,8 @@ impl Postings {
         Ok(())
     }
 
-    /// Sets the bits of the documents with a term that starts with `prefix`, including deleted ones.
+    /// Sets the bits of the documents with a term that starts with `prefix`, including deleted
+    /// ones.
     pub(crate) fn add_prefix(
         &self,
         field: Field,
@@ -122,7 +124,8 @@ impl Postings {
         Ok(())
     }
 
-    /// Gives a set room for the whole segment. Most prefixes match nothing, and then their set is never allocated.
+    /// Gives a set room for the whole segment. Most prefixes match nothing, and then their set is
+    /// never allocated.
     fn blocks_of<'a>(&self, docs: &'a mut FixedBitSet) -> &'a mut [Block] {
         docs.grow(self.reader.max_doc() as usize);
         docs.as_mut_slice()

@@ -81,9 +81,11 @@ impl Condition {
 }
 
 impl Snapshot {
-    /// Finds the documents that a category's rule adds, including deleted ones; `None` if it has no rule.
+    /// Finds the documents that a category's rule adds, including deleted ones; `None` if it has no
+    /// rule.
     ///
-    /// A rule can need several passes over the catalog. A snapshot never changes, so its searches share the result.
+    /// A rule can need several passes over the catalog. A snapshot never changes, so its searches
+    /// share the result.
     pub(crate) fn added_by_rule(&self, category: &str) -> Result<Option<Arc<Docs>>, SearchError> {
         let Some(rule) = self.rules.get(category) else {
             return Ok(None);
@@ -211,7 +213,8 @@ impl Snapshot {
     }
 }
 
-/// Returns one range for each folded name. Otherwise, a table with the widths 60 and 140 would be both "at least 80" and "at most 120".
+/// Returns one range for each folded name. Otherwise, a table with the widths 60 and 140 would be
+/// both "at least 80" and "at most 120".
 pub(crate) fn join_ranges<'a>(
     ranges: impl IntoIterator<Item = (&'a String, &'a NumberRange)>,
 ) -> BTreeMap<String, NumberRange> {
@@ -223,7 +226,8 @@ pub(crate) fn join_ranges<'a>(
     joined
 }
 
-/// Reads an attribute's value as a decimal number. Rust alone would also accept the model `4e1` and the brand `infinity`.
+/// Reads an attribute's value as a decimal number. Rust alone would also accept the model `4e1` and
+/// the brand `infinity`.
 pub(crate) fn parse_number(value: &str) -> Option<f64> {
     if value.bytes().any(|byte| byte.is_ascii_alphabetic()) {
         return None;

@@ -13,13 +13,14 @@ use unicode_normalization::UnicodeNormalization as _;
 use crate::model::{Attribute, Product, Variant};
 use crate::terms::{Analyzer, Language, whole};
 
-/// Version of the schema and of the terms. Increase it with each change of either, so that servers build a new index.
+/// Version of the schema and of the terms. Increase it with each change of either, so that servers
+/// build a new index.
 pub(crate) const FORMAT: u32 = 12;
-/// Largest size of the terms that the documents of one product repeat, in bytes. Without it, a few megabytes of attributes and 2,048
-/// variants would need gigabytes.
+/// Largest size of the terms that the documents of one product repeat, in bytes. Without it, a few
+/// megabytes of attributes and 2,048 variants would need gigabytes.
 const MAX_REPEATED_BYTES: usize = 128 << 20;
-/// The attributes in which imports store a shop's tags and Shopify's standard category. Both often name other types of product, as in
-/// `jeans and a nice top` and "Table & Bar Stools".
+/// The attributes in which imports store a shop's tags and Shopify's standard category. Both often
+/// name other types of product, as in `jeans and a nice top` and "Table & Bar Stools".
 const MARKETING_TAGS: [&str; 2] = ["tags", "product_category"];
 
 pub(crate) static FIELDS: LazyLock<Fields> = LazyLock::new(Fields::new);
@@ -36,7 +37,8 @@ pub(crate) const NUMBERS: [&str; 7] = [
 ];
 /// Names of the numeric columns that only markets read, in the order of [`market_numbers`].
 pub(crate) const MARKET_NUMBERS: [&str; 3] = ["regular_price", "is_disabled", "has_image"];
-/// Value of the column `sku` for a variant whose availability is not looked up. A column of its own would enlarge every row.
+/// Value of the column `sku` for a variant whose availability is not looked up. A column of its own
+/// would enlarge every row.
 pub(crate) const ALWAYS_AVAILABLE: u64 = 0;
 pub(crate) const VALUES: &str = "values";
 pub(crate) const OWN_PRICES: &str = "own_prices";
@@ -50,7 +52,8 @@ pub(crate) struct Fields {
     pub(crate) head: Field,
     /// Terms of the categories, the options and the attributes.
     pub(crate) labels: Field,
-    /// Terms and heads of the labels other than [`MARKETING_TAGS`]. They are repeated here, so that most words need only one lookup.
+    /// Terms and heads of the labels other than [`MARKETING_TAGS`]. They are repeated here, so that
+    /// most words need only one lookup.
     pub(crate) trusted_labels: Field,
     /// Terms of the product's and the variant's description.
     pub(crate) description: Field,
@@ -64,7 +67,8 @@ pub(crate) struct Fields {
     name_key: Field,
     numbers: [Field; NUMBERS.len()],
     market_numbers: [Field; MARKET_NUMBERS.len()],
-    /// A text for each of [`Variant::own_prices`]. Many variants have the same prices, and a column stores each text only once.
+    /// A text for each of [`Variant::own_prices`]. Many variants have the same prices, and a column
+    /// stores each text only once.
     own_prices: Field,
 }
 
@@ -143,7 +147,8 @@ pub(crate) fn fold_value(text: &str) -> String {
     }
 }
 
-/// Returns the folded `name:value` of an attribute, or `:key` of a category. Categories that differ in case are different ones.
+/// Returns the folded `name:value` of an attribute, or `:key` of a category. Categories that differ
+/// in case are different ones.
 pub(crate) fn value_key(name: &str, value: &str) -> String {
     match name {
         "" => format!(":{value}"),
@@ -170,7 +175,8 @@ pub(crate) fn id_text(id: Uuid) -> String {
 pub(crate) struct SharedTexts {
     /// The names of each category's ancestors and its own, such as `Men/Tops`, by its key.
     pub(crate) category_paths: BTreeMap<String, String>,
-    /// The translations of values, by [`value_key`]; `None` in an index that never has any, which saves their stamps.
+    /// The translations of values, by [`value_key`]; `None` in an index that never has any, which
+    /// saves their stamps.
     pub(crate) value_labels: Option<BTreeMap<String, String>>,
 }
 
@@ -188,8 +194,8 @@ impl SharedTexts {
         self.category_paths.get(key).map_or(key, String::as_str)
     }
 
-    /// Records which text a product was indexed with for a [`value_key`]. The index itself thus knows what a rename has made outdated,
-    /// even after a restart.
+    /// Records which text a product was indexed with for a [`value_key`]. The index itself thus
+    /// knows what a rename has made outdated, even after a restart.
     fn stamp(&self, key: &str) -> String {
         format!("{key} {:x}", self.get(key).map_or(0, hash))
     }

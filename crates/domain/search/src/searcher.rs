@@ -37,7 +37,8 @@ pub(crate) struct Selection {
 }
 
 impl Selection {
-    /// Returns the documents that meet all other conditions; `None` if the query does not have this filter.
+    /// Returns the documents that meet all other conditions; `None` if the query does not have this
+    /// filter.
     pub(crate) fn without(&self, ignored: &Filter) -> Option<Docs> {
         self.filters.iter().find(|(filter, _)| filter == ignored)?;
         let others = self.filters.iter().filter(|(filter, _)| filter != ignored);
@@ -49,8 +50,9 @@ impl Snapshot {
     /// Runs a search. It blocks for about a millisecond per 100,000 variants.
     ///
     /// # Errors
-    /// [`SearchError::InvalidQuery`] for too many filters or facets. Neither the text nor the contents of the index make a query invalid.
-    /// [`SearchError::Index`] if a file is damaged, which can also cause a panic.
+    /// [`SearchError::InvalidQuery`] for too many filters or facets. Neither the text nor the
+    /// contents of the index make a query invalid. [`SearchError::Index`] if a file is damaged,
+    /// which can also cause a panic.
     pub fn search(&self, query: &Query) -> Result<Results, SearchError> {
         check(query)?;
         let visible = self.with_statuses(&query.statuses);
@@ -123,7 +125,8 @@ impl Snapshot {
         Ok(variants)
     }
 
-    /// Fills the remaining places of a first page with other products that match weakly or have only some of the words.
+    /// Fills the remaining places of a first page with other products that match weakly or have
+    /// only some of the words.
     fn similar(
         &self,
         query: &Query,
@@ -232,13 +235,15 @@ impl Snapshot {
         })
     }
 
-    /// Finds the documents in one of the query's categories. One with a rule is never unmatched, and its rule's values stay private.
+    /// Finds the documents in one of the query's categories. One with a rule is never unmatched,
+    /// and its rule's values stay private.
     fn in_any_category(
         &self,
         query: &Query,
         unmatched: &mut BTreeSet<FilterValue>,
     ) -> Result<Docs, SearchError> {
-        // A category exists even in a market that sells none of its products, because all markets share the menu.
+        // A category exists even in a market that sells none of its products, because all markets
+        // share the menu.
         let visible = self.with_statuses(&query.statuses);
         let mut docs = self.none();
         for key in &query.categories {
@@ -261,7 +266,8 @@ impl Snapshot {
         Ok(docs)
     }
 
-    /// Finds the documents with one of the values. Adds the values that no visible document has to `unmatched`.
+    /// Finds the documents with one of the values. Adds the values that no visible document has to
+    /// `unmatched`.
     fn with_any_value(
         &self,
         values: impl IntoIterator<Item = FilterValue>,
@@ -292,7 +298,8 @@ impl Snapshot {
         accepted
     }
 
-    /// Returns the range of the prices; `None` if there are none. It skips the blocks of documents that cannot widen the range.
+    /// Returns the range of the prices; `None` if there are none. It skips the blocks of documents
+    /// that cannot widen the range.
     fn prices(&self, docs: &Docs) -> Option<PriceRange> {
         let mut range = PriceRange::of(self.docs(docs).next()?.price());
         for segment in self.segments.iter() {
@@ -307,7 +314,8 @@ impl Snapshot {
         Some(range)
     }
 
-    /// Like [`Snapshot::page`]. A product whose units are not counted is placed as if it had `uncounted`.
+    /// Like [`Snapshot::page`]. A product whose units are not counted is placed as if it had
+    /// `uncounted`.
     fn page_by_stock(
         &self,
         query: &Query,
@@ -318,7 +326,8 @@ impl Snapshot {
         self.page(query, docs, |doc| units[&doc.row.id].unwrap_or(uncounted))
     }
 
-    /// Returns the hits of the page and one more. `rank` has the number for an order by relevance or by stock.
+    /// Returns the hits of the page and one more. `rank` has the number for an order by relevance
+    /// or by stock.
     fn page<'a>(
         &'a self,
         query: &Query,

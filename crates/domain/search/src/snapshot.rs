@@ -1,4 +1,5 @@
-//! An immutable state of the index. Its documents are numbered across all segments, so that one bit set describes a result.
+//! An immutable state of the index. Its documents are numbered across all segments, so that one bit
+//! set describes a result.
 
 mod lookup;
 
@@ -38,7 +39,8 @@ type RuleResults = Cache<(String, Option<MarketId>), Arc<Docs>>;
 #[derive(Clone)]
 pub struct Snapshot {
     pub(crate) analyzer: Analyzer,
-    /// Availability by the hash of the SKU. It is kept beside the documents, like the popularity, because it changes often.
+    /// Availability by the hash of the SKU. It is kept beside the documents, like the popularity,
+    /// because it changes often.
     pub(crate) availability: Arc<HashMap<u64, u8>>,
     pub(crate) popularity: Arc<HashMap<u128, i64>>,
     pub(crate) segments: Arc<[Segment]>,
@@ -74,8 +76,9 @@ pub(crate) struct Columns {
     pub(crate) values: Vec<Value>,
     /// Indexes into `values`, for one row after another.
     row_values: Vec<u32>,
-    /// For each row, the first row of its product and its range of `row_values`. They are apart from `rows`, because counting the facets
-    /// of a common word reads them for most of the catalog.
+    /// For each row, the first row of its product and its range of `row_values`. They are apart
+    /// from `rows`, because counting the facets of a common word reads them for most of the
+    /// catalog.
     facets: Vec<(u32, Range<u32>)>,
     /// The last row of each product.
     product_ends: FixedBitSet,
@@ -89,7 +92,8 @@ pub(crate) struct Value {
     pub(crate) key: String,
     /// `name:value` as it is written; `None` for the union of several spellings.
     pub(crate) spelling: Option<String>,
-    /// Whether no other spelling shares its key, or it is their union. Each product then counts once for the key.
+    /// Whether no other spelling shares its key, or it is their union. Each product then counts
+    /// once for the key.
     pub(crate) is_whole: bool,
     /// Its [`category_hash`], if it is a category.
     category: Option<u32>,
@@ -156,7 +160,8 @@ impl<'a> Doc<'a> {
         rest.take_while(move |doc| doc.first() == self.first())
     }
 
-    /// Iterates over [`Row::main_category`] and the hashes of all categories that list it, including their ancestors.
+    /// Iterates over [`Row::main_category`] and the hashes of all categories that list it,
+    /// including their ancestors.
     pub(crate) fn categories(self) -> impl Iterator<Item = u32> {
         let columns = &self.segment.columns;
         let (_, values) = columns.facets_of(self.number - self.segment.base);
@@ -194,7 +199,8 @@ impl Snapshot {
         }
     }
 
-    /// Copies the writer's state for searches. The copy has its own results of rules, because the next change can outdate them.
+    /// Copies the writer's state for searches. The copy has its own results of rules, because the
+    /// next change can outdate them.
     pub(crate) fn freeze(&self) -> Self {
         Self {
             rule_results: Arc::new(Cache::new(CACHED_RULES)),
@@ -306,7 +312,8 @@ impl Snapshot {
         self.with_any(FIELDS.tags, &names.collect::<Vec<_>>())
     }
 
-    /// Finds the documents that were indexed with another shared text, among the keys that start with `prefix`.
+    /// Finds the documents that were indexed with another shared text, among the keys that start
+    /// with `prefix`.
     pub(crate) fn with_outdated_texts(
         &self,
         shared: &SharedTexts,
@@ -340,8 +347,9 @@ impl Snapshot {
 
     /// Counts the products that have a variant in a set, 64 documents at a time.
     ///
-    /// The bits of a product with four variants are like a binary number. Adding `0111` to its lower three bits carries into the fourth if
-    /// any of them is set. So one long addition moves a bit to the last variant of each product with a match, and these bits are counted.
+    /// The bits of a product with four variants are like a binary number. Adding `0111` to its
+    /// lower three bits carries into the fourth if any of them is set. So one long addition moves a
+    /// bit to the last variant of each product with a match, and these bits are counted.
     pub(crate) fn count_products(&self, docs: &Docs) -> usize {
         let mut count = 0;
         let mut carry = false;
@@ -394,7 +402,8 @@ impl Segment {
         &mut docs.as_mut_slice()[self.base / BITS..]
     }
 
-    /// Iterates over the blocks of a set that have a document of this segment. Each has its number in the segment, and its rows.
+    /// Iterates over the blocks of a set that have a document of this segment. Each has its number
+    /// in the segment, and its rows.
     pub(crate) fn blocks(
         &self,
         docs: &Docs,
@@ -523,7 +532,8 @@ impl Columns {
         )
     }
 
-    /// Adds a value for each key with several spellings, such as `L` and `l`. Returns its index by the index of each spelling.
+    /// Adds a value for each key with several spellings, such as `L` and `l`. Returns its index by
+    /// the index of each spelling.
     fn add_unions(&mut self) -> HashMap<u64, Vec<u32>> {
         let mut spellings = HashMap::<String, Vec<usize>>::default();
         for (at, value) in self.values.iter().enumerate() {
@@ -548,7 +558,8 @@ impl Columns {
         implied
     }
 
-    /// Adds the ancestors of all categories to `values`. Returns their indexes by the index of each category.
+    /// Adds the ancestors of all categories to `values`. Returns their indexes by the index of each
+    /// category.
     fn add_ancestors(&mut self, parents: &BTreeMap<String, String>) -> HashMap<u64, Vec<u32>> {
         let values = self.values.iter().zip(0..);
         let categories =

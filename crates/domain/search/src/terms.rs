@@ -1,6 +1,7 @@
 //! The terms of a product, and those that a search looks for.
 //!
-//! The index contains each word as it is written, for exact matches and prefixes. It also contains derived forms, such as stems.
+//! The index contains each word as it is written, for exact matches and prefixes. It also contains
+//! derived forms, such as stems.
 
 mod adjectives;
 mod alphabet;
@@ -21,16 +22,19 @@ pub use synonyms::Synonyms;
 pub(crate) use text::{Parts, Wanted, possible_codes};
 use words::{Gap, Word, add_written_words, fold, join, split};
 
-/// Mark of a form that is not written in the text, so that it matches neither exactly nor by its start. No word contains it.
+/// Mark of a form that is not written in the text, so that it matches neither exactly nor by its
+/// start. No word contains it.
 const DERIVED: &str = "·";
 
-/// Mark of the end of a compound. The letters follow in reverse, so that a prefix finds all compounds with an ending.
+/// Mark of the end of a compound. The letters follow in reverse, so that a prefix finds all
+/// compounds with an ending.
 pub(crate) const ENDING: &str = "‹";
 /// The same for a German adjective whose suffix looks like a noun.
 const ADJECTIVE_ENDING: &str = "«";
 /// Prefix that tells the head of a label from that of a name.
 const LABEL_HEAD: &str = ":";
-/// Shortest first part and shortest last part of a compound, in characters. `Hering` is not a `Ring`.
+/// Shortest first part and shortest last part of a compound, in characters. `Hering` is not a
+/// `Ring`.
 const MIN_PART: usize = 3;
 
 /// The rules that turn text into terms. Cheap to clone.
@@ -53,7 +57,8 @@ impl Analyzer {
         self.language
     }
 
-    /// Returns the terms of a name, those of its head, and weak ones that count as labels. Each text has spaces between its terms.
+    /// Returns the terms of a name, those of its head, and weak ones that count as labels. Each
+    /// text has spaces between its terms.
     pub(crate) fn name_terms(&self, name: &str) -> [String; 3] {
         let words = self.split(name);
         let mut all = self.collector(true);
@@ -86,7 +91,8 @@ impl Analyzer {
         collector.terms
     }
 
-    /// Returns the terms of a marketing tag, separated by spaces. Like those of a name, they show which words are neighbors.
+    /// Returns the terms of a marketing tag, separated by spaces. Like those of a name, they show
+    /// which words are neighbors.
     pub(crate) fn tag_terms(&self, tag: &str) -> String {
         let mut collector = self.collector(true);
         collector.add_text(&self.split(tag));
@@ -250,7 +256,8 @@ impl Collector {
         }
     }
 
-    /// Adds the joined form of two neighbors. All pairs of the body would double the size of the index.
+    /// Adds the joined form of two neighbors. All pairs of the body would double the size of the
+    /// index.
     fn add_pair(&mut self, pair: &[Word]) {
         let word = &pair[0];
         let next = &pair[1];
@@ -281,7 +288,8 @@ fn wanted_endings(word: &str) -> Vec<String> {
     endings
 }
 
-/// Stems a word before it is folded, because the rules of Snowball know `kitapları` but not `kitaplari`.
+/// Stems a word before it is folded, because the rules of Snowball know `kitapları` but not
+/// `kitaplari`.
 fn written_stem(language: Language, word: &Word) -> Option<String> {
     let written = word
         .written
@@ -304,7 +312,8 @@ fn are_characters(words: &[Word]) -> bool {
     words.iter().all(|word| word.script.is_some())
 }
 
-/// Returns a form of a text that is the same for all its spellings. Only suffixes and separators between numbers count.
+/// Returns a form of a text that is the same for all its spellings. Only suffixes and separators
+/// between numbers count.
 pub(crate) fn whole(text: &str) -> String {
     whole_of(text, &split(text))
 }

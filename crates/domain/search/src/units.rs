@@ -1,4 +1,5 @@
-//! The order by stock. The index has no quantities, because every sale would change them, so the query brings them along.
+//! The order by stock. The index has no quantities, because every sale would change them, so the
+//! query brings them along.
 
 use std::sync::Arc;
 
@@ -22,7 +23,8 @@ impl FromIterator<(String, Option<i64>)> for Units {
 }
 
 impl Units {
-    /// Adds up all variants of each product that has one in `docs`. The sum is `None` if none of its variants is counted.
+    /// Adds up all variants of each product that has one in `docs`. The sum is `None` if none of
+    /// its variants is counted.
     pub(crate) fn by_product(&self, index: &Snapshot, docs: &Docs) -> HashMap<u128, Option<i64>> {
         let mut sums = HashMap::default();
         for doc in index.docs(docs) {

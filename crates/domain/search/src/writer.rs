@@ -21,15 +21,16 @@ use crate::terms::{Analyzer, Synonyms};
 
 /// Memory for documents, in bytes. When it is used up, they are written as a segment.
 const BUFFER_BYTES: usize = 32 << 20;
-/// Size of the added documents, in bytes, at which the writer waits until they are indexed. tantivy bounds only the number of products in
-/// its queue, which can then take gigabytes.
+/// Size of the added documents, in bytes, at which the writer waits until they are indexed. tantivy
+/// bounds only the number of products in its queue, which can then take gigabytes.
 const MAX_QUEUED_BYTES: usize = 64 << 20;
 /// Memory that tantivy allocates for an empty document, in bytes.
 const DOCUMENT_BYTES: usize = 1_024;
 /// Size of a block of items, in bytes. Reading one item copies its whole block.
 const BLOCK_BYTES: usize = 2_048;
 
-/// The only writer of an index. Its methods block, and [`Writer::commit`] takes some milliseconds, or seconds after a large build.
+/// The only writer of an index. Its methods block, and [`Writer::commit`] takes some milliseconds,
+/// or seconds after a large build.
 ///
 /// After an error it must be dropped, and the index must be built again.
 pub struct Writer {
@@ -50,7 +51,8 @@ impl std::fmt::Debug for Writer {
 }
 
 impl Writer {
-    /// Creates an empty index that replaces the one at `location`. Snapshots of the old index stay usable.
+    /// Creates an empty index that replaces the one at `location`. Snapshots of the old index stay
+    /// usable.
     pub fn create(location: &Location, analyzer: Analyzer) -> Result<Self, SearchError> {
         let settings = IndexSettings {
             docstore_blocksize: BLOCK_BYTES,
@@ -70,7 +72,8 @@ impl Writer {
     /// format or language, so that it must be created again.
     ///
     /// # Errors
-    /// If a file is missing or damaged. All checksums are validated, because tantivy can panic on a damaged file.
+    /// If a file is missing or damaged. All checksums are validated, because tantivy can panic on a
+    /// damaged file.
     pub fn open(
         location: &Location,
         analyzer: Analyzer,
@@ -129,7 +132,8 @@ impl Writer {
         self.writer
             .run(documents.into_iter().map(UserOperation::Add))?;
         if self.queued_bytes >= MAX_QUEUED_BYTES {
-            // This writes the queue to a segment. Dropping the prepared commit neither publishes the segment nor discards it.
+            // This writes the queue to a segment. Dropping the prepared commit neither publishes
+            // the segment nor discards it.
             self.writer.prepare_commit()?;
             self.queued_bytes = 0;
         }
@@ -155,7 +159,8 @@ impl Writer {
         self.reload()
     }
 
-    /// Merges the segments of a new index, because a search looks up each word and each typo once for every segment.
+    /// Merges the segments of a new index, because a search looks up each word and each typo once
+    /// for every segment.
     fn finish_build(&mut self) -> Result<(), SearchError> {
         let segments = self.writer.index().searchable_segment_ids()?;
         if segments.len() > 1 {
@@ -245,7 +250,8 @@ impl Writer {
         self.snapshot.analyzer.synonyms = synonyms;
     }
 
-    /// Returns the state of the last commit, with the current availability, popularity, categories and synonyms.
+    /// Returns the state of the last commit, with the current availability, popularity, categories
+    /// and synonyms.
     pub fn snapshot(&self) -> Snapshot {
         self.snapshot.freeze()
     }
@@ -256,7 +262,8 @@ impl Writer {
     }
 }
 
-/// Commits are small and frequent. By default, they would be merged into a segment of 10,000 documents again and again.
+/// Commits are small and frequent. By default, they would be merged into a segment of 10,000
+/// documents again and again.
 fn merge_policy() -> LogMergePolicy {
     let mut policy = LogMergePolicy::default();
     policy.set_min_layer_size(200);

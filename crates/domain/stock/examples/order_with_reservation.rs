@@ -56,7 +56,8 @@ async fn order(
     Ok(id)
 }
 
-/// Runs a statement of the application in the transaction. On PostgreSQL this would use `stanchion_store::postgres::query`.
+/// Runs a statement of the application in the transaction. On PostgreSQL this would use
+/// `stanchion_store::postgres::query`.
 async fn write<F>(tx: &mut Tx, step: F) -> Result<usize, StoreError>
 where
     F: FnOnce(&Connection) -> Result<usize, StoreError> + Send + 'static,

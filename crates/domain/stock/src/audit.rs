@@ -40,7 +40,8 @@ pub enum Breach {
     /// Whenever units were reserved or confirmed, there were enough on hand or within the backorder
     /// limit.
     Oversold,
-    /// `reserved` and `confirmed` are the sums of the unshipped units of held and confirmed reservations.
+    /// `reserved` and `confirmed` are the sums of the unshipped units of held and confirmed
+    /// reservations.
     Held,
     /// Units are only at locations that exist, and count as sellable only at sellable locations.
     Location,

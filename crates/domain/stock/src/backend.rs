@@ -45,8 +45,9 @@ pub trait StockStore: Send + Sync + fmt::Debug {
         Ok(self.view(batch).await?.known)
     }
 
-    /// Writes a plan. Fails with [`StoreError::Conflict`] if a row or a reservation does not have the expected version, if
-    /// a [restocked](Plan::restocked) location is gone or has changed, or if an [uncounted](Plan::uncounted) SKU is counted by now.
+    /// Writes a plan. Fails with [`StoreError::Conflict`] if a row or a reservation does not have
+    /// the expected version, if a [restocked](Plan::restocked) location is gone or has changed, or
+    /// if an [uncounted](Plan::uncounted) SKU is counted by now.
     async fn apply(&self, plan: Plan) -> Result<(), StoreError>;
 
     /// Locks a batch's rows and reservations, decides it with [`crate::decide::decide`], and writes
@@ -82,7 +83,8 @@ pub trait StockStore: Send + Sync + fmt::Debug {
         Ok(())
     }
 
-    /// Whether two transactions can write different rows at the same time. A busy queue then decides two batches at once.
+    /// Whether two transactions can write different rows at the same time. A busy queue then
+    /// decides two batches at once.
     fn has_concurrent_writers(&self) -> bool {
         false
     }
@@ -113,7 +115,8 @@ pub trait StockStore: Send + Sync + fmt::Debug {
     /// Reads the row of a SKU.
     async fn row(&self, sku: &str) -> Result<Option<StockRow>, StoreError>;
 
-    /// Reads the rows of those SKUs that have one, in any order. The default reads one after another.
+    /// Reads the rows of those SKUs that have one, in any order. The default reads one after
+    /// another.
     async fn rows(&self, skus: Vec<String>) -> Result<Vec<StockRow>, StoreError> {
         let mut rows = Vec::new();
         for sku in &skus {
@@ -152,8 +155,8 @@ pub trait StockStore: Send + Sync + fmt::Debug {
     /// Locks the rows of these SKUs, waiting if necessary, and reads them.
     async fn rows_under_lock(&self, skus: Vec<String>) -> Result<Vec<StockRow>, StoreError>;
 
-    /// Finds the rows that another transaction has locked or may be about to add, without waiting. Fails if the database has
-    /// no row locks.
+    /// Finds the rows that another transaction has locked or may be about to add, without waiting.
+    /// Fails if the database has no row locks.
     async fn locked_by_others(&self, skus: Vec<String>) -> Result<Vec<RowLock>, StoreError>;
 
     /// Reads a reservation, in the caller's transaction if there is one.
@@ -163,8 +166,9 @@ pub trait StockStore: Send + Sync + fmt::Debug {
         id: Uuid,
     ) -> Result<Option<Reservation>, StoreError>;
 
-    /// Finds held reservations that have expired by the database's clock, in the order of expiry and id. May leave out those
-    /// that another server is ending. A reservation whose stored lines cannot be read has no lines.
+    /// Finds held reservations that have expired by the database's clock, in the order of expiry
+    /// and id. May leave out those that another server is ending. A reservation whose stored lines
+    /// cannot be read has no lines.
     async fn due(&self, search: DueSearch) -> Result<Vec<Reservation>, StoreError>;
 
     /// Lists up to 100 previous SKUs of the product that currently has this SKU, the latest first.

@@ -102,8 +102,8 @@ impl<T> BatchQueue<T> {
         Some(Next { batch, late })
     }
 
-    /// Removes a batch that can run beside one with the SKUs `in_use`, if it has at least [`BUSY`] items. No item overtakes an earlier one
-    /// with which it shares a SKU.
+    /// Removes a batch that can run beside one with the SKUs `in_use`, if it has at least [`BUSY`]
+    /// items. No item overtakes an earlier one with which it shares a SKU.
     pub(crate) fn next_beside(
         &mut self,
         now: Duration,

@@ -35,11 +35,12 @@ impl StockBuilder {
         Self { migrate, ..self }
     }
 
-    /// Connects with a pool of its own. `database` is a [`StoreConfig`] or a URL: `postgres://user@host/database` or `sqlite:PATH`.
+    /// Connects with a pool of its own. `database` is a [`StoreConfig`] or a URL:
+    /// `postgres://user@host/database` or `sqlite:PATH`.
     ///
     /// # Errors
-    /// [`StoreError::Config`] for an invalid URL, [`StoreError::Unavailable`] if the database cannot be reached, and the errors of
-    /// [`StockBuilder::open`].
+    /// [`StoreError::Config`] for an invalid URL, [`StoreError::Unavailable`] if the database
+    /// cannot be reached, and the errors of [`StockBuilder::open`].
     pub async fn connect(self, database: impl Into<StoreConfig>) -> Result<Stock, StoreError> {
         self.open(&Store::connect(database).await?).await
     }
@@ -47,7 +48,8 @@ impl StockBuilder {
     /// Uses an open store, to share its connections and its [transactions](Store::begin).
     ///
     /// # Errors
-    /// [`StoreError::SchemaTooOld`] if migrations are missing and may not be applied; other errors of the database.
+    /// [`StoreError::SchemaTooOld`] if migrations are missing and may not be applied; other errors
+    /// of the database.
     pub async fn open(self, store: &Store) -> Result<Stock, StoreError> {
         store.prepare(MIGRATIONS, self.migrate).await?;
         let clock = store.clock().clone();

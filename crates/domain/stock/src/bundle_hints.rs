@@ -1,8 +1,9 @@
 //! The components that bundles had when this process last saw them.
 //!
-//! A sale locks all its rows with one statement, in the order of their SKUs. But only the row of a kit says that the tent and the stove
-//! must be locked too. So the first sale of a kit takes two attempts, and later ones lock the remembered components right away. The
-//! decision reads the real components under the lock, so a wrong hint costs another attempt, and never a wrong sale.
+//! A sale locks all its rows with one statement, in the order of their SKUs. But only the row of a
+//! kit says that the tent and the stove must be locked too. So the first sale of a kit takes two
+//! attempts, and later ones lock the remembered components right away. The decision reads the real
+//! components under the lock, so a wrong hint costs another attempt, and never a wrong sale.
 
 use std::collections::HashMap;
 use std::sync::{PoisonError, RwLock};
@@ -17,7 +18,8 @@ const MAX_HINTS: usize = 10_000;
 pub(crate) struct BundleHints(RwLock<HashMap<String, Vec<String>>>);
 
 impl BundleHints {
-    /// Returns the probable components of the bundles in a cart; none if they exceed what a cart may lock.
+    /// Returns the probable components of the bundles in a cart; none if they exceed what a cart
+    /// may lock.
     pub(crate) fn components(&self, action: &Action) -> Vec<String> {
         let (Action::Reserve { lines, .. }
         | Action::Update {
@@ -62,7 +64,8 @@ impl BundleHints {
         all
     }
 
-    /// Forgets the hints for lines that turned out to have other components, which later sales would lock in vain.
+    /// Forgets the hints for lines that turned out to have other components, which later sales
+    /// would lock in vain.
     pub(crate) fn verify(&self, lines: &[HeldLine]) {
         let mut hints = self.0.write().unwrap_or_else(PoisonError::into_inner);
         for line in lines {

@@ -94,7 +94,8 @@ pub enum Action {
         from: String,
         /// The new SKU; `None` to write the units off.
         to: Option<String>,
-        /// The bundles that contain the old SKU. If there are others by now, the outcome is [`Outcome::Stale`](crate::Outcome::Stale).
+        /// The bundles that contain the old SKU. If there are others by now, the outcome is
+        /// [`Outcome::Stale`](crate::Outcome::Stale).
         bundles: Vec<String>,
     },
 }
@@ -294,7 +295,8 @@ impl Batch {
         skus.into_iter().map(str::to_owned).collect()
     }
 
-    /// Whether a command may reserve units or ship backorders, so that the uncounted SKUs have to be read.
+    /// Whether a command may reserve units or ship backorders, so that the uncounted SKUs have to
+    /// be read.
     #[must_use]
     pub fn needs_uncounted(&self) -> bool {
         let mut actions = self.commands.iter().map(|command| &command.action);
@@ -334,7 +336,8 @@ impl Batch {
         })
     }
 
-    /// Whether the shop's [defaults](crate::Defaults) have to be read, given the rows of the batch. A sale never needs them.
+    /// Whether the shop's [defaults](crate::Defaults) have to be read, given the rows of the batch.
+    /// A sale never needs them.
     #[must_use]
     pub fn needs_defaults(&self, rows: &[StockRow]) -> bool {
         let lacks_row = LazyCell::new(|| rows.len() < self.skus().len());

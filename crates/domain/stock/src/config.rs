@@ -19,7 +19,8 @@ pub struct StockConfig {
     pub first_pause: Duration,
     /// Upper limit of the backoff between attempts.
     pub longest_pause: Duration,
-    /// Largest number of commands that wait in the queue, 1 or more. Half as many may wait for locked rows.
+    /// Largest number of commands that wait in the queue, 1 or more. Half as many may wait for
+    /// locked rows.
     pub max_waiting: usize,
     /// Largest number of lines in a batch, 1 or more.
     pub batch_lines: usize,
@@ -40,10 +41,12 @@ pub struct StockConfig {
     pub notes_changed_skus: bool,
 }
 
-/// A query for the SKUs that are always available, on the tables of the application in the same database.
+/// A query for the SKUs that are always available, on the tables of the application in the same
+/// database.
 ///
-/// It has the column `sku` and no parameters, as in `SELECT sku FROM products WHERE NOT track_stock`. The stock uses it as a subquery
-/// in the transaction of each reservation and looks up single SKUs, so the column needs an index.
+/// It has the column `sku` and no parameters, as in
+/// `SELECT sku FROM products WHERE NOT track_stock`. The stock uses it as a subquery in the
+/// transaction of each reservation and looks up single SKUs, so the column needs an index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct UncountedSkus {
     /// The query for SQLite.

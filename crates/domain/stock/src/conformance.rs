@@ -1,4 +1,5 @@
-//! The conformance suite: named cases that every strategy passes on every database. A case panics if it fails.
+//! The conformance suite: named cases that every strategy passes on every database. A case panics
+//! if it fails.
 
 mod backorders;
 mod bundles;

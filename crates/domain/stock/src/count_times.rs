@@ -1,7 +1,8 @@
 //! The times of a SKU's last counts, for a caller that takes a count back.
 //!
-//! Three tents ship at 9:00, a wrong file sets the stock at 10:00, and the merchant undoes it. The shipment is reported at noon. If the
-//! shelf still seemed to be counted at 10:00, the three tents would stay on sale. So the earlier time returns with the earlier quantity.
+//! Three tents ship at 9:00, a wrong file sets the stock at 10:00, and the merchant undoes it. The
+//! shipment is reported at noon. If the shelf still seemed to be counted at 10:00, the three tents
+//! would stay on sale. So the earlier time returns with the earlier quantity.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +21,8 @@ const REPLACE: &str = "INSERT INTO stanchion_stock.last_counts AS c (sku, epoch,
     SET shelf_counted_at = excluded.counted_at,
         counted_at = CASE WHEN c.stopped_at > excluded.counted_at THEN c.stopped_at ELSE excluded.counted_at END";
 
-/// The time of the last count, by location. The Unix epoch stands for a location that was never counted.
+/// The time of the last count, by location. The Unix epoch stands for a location that was never
+/// counted.
 pub type CountTimes = BTreeMap<String, Timestamp>;
 
 impl Stock {

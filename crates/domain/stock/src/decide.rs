@@ -1,7 +1,7 @@
 //! The decisions of the ledger, as a pure function that all strategies and databases share.
 //!
-//! Commands are decided in their order. Each sees the changes of the commands before it. A command that needs too many
-//! units is refused, and a smaller one after it may still succeed.
+//! Commands are decided in their order. Each sees the changes of the commands before it. A command
+//! that needs too many units is refused, and a smaller one after it may still succeed.
 
 mod allocate;
 mod amend;
@@ -41,13 +41,14 @@ pub const TOPIC: &str = "stock";
 /// The change feed topic for expired carts. Release 0.3 treats every entry in it as an expiry, so
 /// it must carry nothing else.
 pub const RESERVATION_TOPIC: &str = "reservation";
-/// The topic of the steps of orders on the change feed. The state of a change is `confirmed`, `fulfilled`, `canceled`, `returned` or
-/// `updated`.
+/// The topic of the steps of orders on the change feed. The state of a change is `confirmed`,
+/// `fulfilled`, `canceled`, `returned` or `updated`.
 pub const ORDER_TOPIC: &str = "order";
 /// The change feed topic for a SKU that has become [short](StockRow::shortages), or whose shortage
 /// has grown.
 pub const SHORTAGE_TOPIC: &str = "shortage";
-/// The topic on the change feed under which the server announces the [changed SKUs](crate::StockConfig::notes_changed_skus).
+/// The topic on the change feed under which the server announces the
+/// [changed SKUs](crate::StockConfig::notes_changed_skus).
 pub const QUANTITY_TOPIC: &str = "quantity";
 
 /// The stored data that [`decide`] needs for a batch.
@@ -126,8 +127,9 @@ impl Plan {
         self.rows.iter().map(|(_, row)| row.sku.as_str()).collect()
     }
 
-    /// Whether the commit should wake the consumers of the change feed. Orders wait for the next poll, because every sale would otherwise
-    /// make each cache and index of each server read the feed.
+    /// Whether the commit should wake the consumers of the change feed. Orders wait for the next
+    /// poll, because every sale would otherwise make each cache and index of each server read the
+    /// feed.
     pub(crate) fn wakes_consumers(&self) -> bool {
         self.changes
             .iter()
@@ -206,7 +208,8 @@ impl<'a> Entry<'a> {
         Self::on_shelf(MovementKind::Configured, DEFAULT_LOCATION, 0, Some(reason))
     }
 
-    /// Whether it reports something that has happened, and is not a promise of ours. Only such a fact may cause a shortage.
+    /// Whether it reports something that has happened, and is not a promise of ours. Only such a
+    /// fact may cause a shortage.
     fn is_fact(&self) -> bool {
         let is_taken_back = self.kind == MovementKind::Fulfilled && self.delta.confirmed > 0;
         self.reservation.is_none() || self.kind == MovementKind::Imported || is_taken_back
@@ -230,7 +233,8 @@ struct Decider {
     plan: Plan,
     /// The author of the current command.
     author: Option<Arc<Author>>,
-    /// The slots before the current step of a reservation changed them, while that step can still fail.
+    /// The slots before the current step of a reservation changed them, while that step can still
+    /// fail.
     undo: Option<BTreeMap<String, Slot>>,
 }
 
@@ -363,7 +367,8 @@ impl Decider {
         outcome
     }
 
-    /// Returns [`Outcome::Unexpanded`] if the batch has not asked for all components of the bundles among `skus`.
+    /// Returns [`Outcome::Unexpanded`] if the batch has not asked for all components of the bundles
+    /// among `skus`.
     fn unexpanded<'a>(&self, skus: impl IntoIterator<Item = &'a str>) -> Option<Outcome> {
         let rows = skus.into_iter().filter_map(|sku| self.row(sku));
         let bundles: Vec<_> = rows.filter(|row| !row.components.is_empty()).collect();
@@ -528,7 +533,8 @@ fn matching(codes: &[impl AsRef<str>], condition: impl Fn(&str) -> bool) -> Opti
     (!found.is_empty()).then_some(found)
 }
 
-/// Whether a command whose result is there already meets its precondition: it names that result, or the version just before it.
+/// Whether a command whose result is there already meets its precondition: it names that result, or
+/// the version just before it.
 fn is_repeatable(current: i64, if_version: Option<i64>) -> bool {
     if_version.is_none_or(|version| version == current || version == current - 1)
 }

@@ -88,8 +88,8 @@ impl Engine {
         }
     }
 
-    /// Finds the rows that another client has locked, and keeps their SKUs out of the queue. Returns whether there
-    /// are any.
+    /// Finds the rows that another client has locked, and keeps their SKUs out of the queue.
+    /// Returns whether there are any.
     pub(crate) async fn find_locked(
         self: &Arc<Self>,
         skus: Vec<String>,

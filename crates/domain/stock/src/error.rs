@@ -7,7 +7,8 @@ use crate::model::{LinesError, Refusal, StockRow};
 
 /// An error of a [`Stock`](crate::Stock) call.
 ///
-/// Nothing has changed, except after [`StoreError::CommitUnknown`]: then the change may have happened.
+/// Nothing has changed, except after [`StoreError::CommitUnknown`]: then the change may have
+/// happened.
 #[derive(Clone, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum StockError {
@@ -29,8 +30,8 @@ pub enum StockError {
         /// The time at which the last reservation expires.
         until: Option<Timestamp>,
     },
-    /// The location cannot be deleted or change whether it is sellable, because it is the default one, or because units are on hand or
-    /// promised there.
+    /// The location cannot be deleted or change whether it is sellable, because it is the default
+    /// one, or because units are on hand or promised there.
     #[error("{}", .sku.as_ref().map_or("the default location always exists and is always sellable".to_owned(), |sku| format!("the location \
         still has units or reservations of {sku}: ship or move its reservations, and transfer or write off its units first")))]
     LocationInUse {

@@ -1,7 +1,8 @@
 //! The statements for [`FormerSku`]s, which both databases share.
 //!
-//! Deleting a tent ends the epoch of `TENT`, so that the next product with this SKU does not get its orders. If the tent is restored, it
-//! continues in the current epoch as if it had been renamed from `TENT` to `TENT`. The epochs in between stay with their own products.
+//! Deleting a tent ends the epoch of `TENT`, so that the next product with this SKU does not get
+//! its orders. If the tent is restored, it continues in the current epoch as if it had been renamed
+//! from `TENT` to `TENT`. The epochs in between stay with their own products.
 
 use stanchion_kernel::Uuid;
 use stanchion_store::query::{Query, Row};
@@ -45,7 +46,8 @@ impl Stock {
         before: &StockRow,
         tx: &mut Tx,
     ) -> Result<(), StoreError> {
-        // The write-off comes after this version. No unit has moved in it, so late reports must not take it for a loss.
+        // The write-off comes after this version. No unit has moved in it, so late reports must not
+        // take it for a loss.
         let note = Query::new("stock_note_deleted", NOTE_DELETED)
             .bind(variant_id)
             .bind(before.sku.clone())

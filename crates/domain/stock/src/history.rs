@@ -84,7 +84,8 @@ impl Purpose {
         }
     }
 
-    /// The time back to which the ledger is read. A movement can be dated a little after it was recorded.
+    /// The time back to which the ledger is read. A movement can be dated a little after it was
+    /// recorded.
     pub(crate) fn recorded_since(self) -> Option<Timestamp> {
         Some(self.since()?.saturating_sub(CLOCK_SKEW))
     }
@@ -180,8 +181,9 @@ impl History {
             .map(|movement| movement.moved)
     }
 
-    /// Returns the units that have left without being on hand, by the time at which they left, if that was reported `since` a time. It
-    /// leaves out those that a count or a late delivery has accounted for.
+    /// Returns the units that have left without being on hand, by the time at which they left, if
+    /// that was reported `since` a time. It leaves out those that a count or a late delivery has
+    /// accounted for.
     pub(crate) fn shortfalls(&self, since: Timestamp) -> BTreeMap<Timestamp, i64> {
         let mut shortfalls = BTreeMap::new();
         for movement in &self.movements {
@@ -207,7 +209,8 @@ impl Batch {
         for command in &*self.commands {
             let purpose = match Purpose::of(&command.action) {
                 None => continue,
-                // It will be refused, and a wrong year would read the SKU's whole ledger while its row is locked.
+                // It will be refused, and a wrong year would read the SKU's whole ledger while its
+                // row is locked.
                 Some(Purpose::Count(at)) if view.now.since(at) > MAX_COUNT_AGE => continue,
                 Some(purpose) => purpose,
             };

@@ -1,4 +1,5 @@
-//! A summary of the ledger after a version, by which a caller can tell whether an earlier change is still safe to take back.
+//! A summary of the ledger after a version, by which a caller can tell whether an earlier change is
+//! still safe to take back.
 
 use serde_json::json;
 use stanchion_kernel::Timestamp;
@@ -29,7 +30,8 @@ pub(crate) const LATER: &str = "SELECT
 pub struct LaterMovements {
     /// The time of the last count, even if it changed nothing and so left no movement.
     pub counted_at: Option<Timestamp>,
-    /// Whether counts and corrections have changed a quantity. A count and the correction that undoes it cancel out.
+    /// Whether counts and corrections have changed a quantity. A count and the correction that
+    /// undoes it cancel out.
     pub is_recounted: bool,
     /// Whether the [retention](crate::Retention) has already removed some of these movements.
     pub is_incomplete: bool,

@@ -1,7 +1,8 @@
 //! The list of locations.
 //!
-//! Deleting a location races with a delivery to it: each could find the other's change missing. So a write that adds units locks the row
-//! of their location against deletion, and the deletion looks for units after it has that row. A change of `sellable` does the same.
+//! Deleting a location races with a delivery to it: each could find the other's change missing. So
+//! a write that adds units locks the row of their location against deletion, and the deletion looks
+//! for units after it has that row. A change of `sellable` does the same.
 
 use std::collections::HashMap;
 
@@ -56,7 +57,8 @@ impl From<&Location> for LocationEdit {
     }
 }
 
-/// The locations in a database with the tables of [`MIGRATIONS`](crate::MIGRATIONS). Cheap to clone.
+/// The locations in a database with the tables of [`MIGRATIONS`](crate::MIGRATIONS). Cheap to
+/// clone.
 #[derive(Clone, Debug)]
 pub struct Locations(Store);
 
@@ -76,11 +78,12 @@ impl Locations {
         Ok(Location::complete(stored.await?))
     }
 
-    /// Creates or changes a location. Returns it, and whether it is new. Only an empty location can change whether it is sellable, and the
-    /// default one cannot.
+    /// Creates or changes a location. Returns it, and whether it is new. Only an empty location can
+    /// change whether it is sellable, and the default one cannot.
     ///
     /// # Errors
-    /// [`StockError::Invalid`], [`StockError::TooManyLocations`], [`StockError::LocationInUse`] or [`StockError::Store`].
+    /// [`StockError::Invalid`], [`StockError::TooManyLocations`], [`StockError::LocationInUse`] or
+    /// [`StockError::Store`].
     pub async fn put(&self, edit: impl Into<LocationEdit>) -> Result<(Location, bool), StockError> {
         let edit = edit.into();
         check_location(Some(&edit.code))?;
@@ -152,7 +155,8 @@ impl Locations {
         Ok(tx.commit().await?)
     }
 
-    /// Deletes a location without units and reservations. Returns whether it existed. Its movements remain.
+    /// Deletes a location without units and reservations. Returns whether it existed. Its movements
+    /// remain.
     ///
     /// It reads the stock of all SKUs, because an index of their locations would slow every sale.
     ///
@@ -165,7 +169,8 @@ impl Locations {
         if !Location::is_code(code) {
             return Ok(false);
         }
-        // The first search takes no lock, so that a mistaken request does not hold up the deliveries to a busy location.
+        // The first search takes no lock, so that a mistaken request does not hold up the
+        // deliveries to a busy location.
         self.check_unused(code, None).await?;
         let mut tx = self.0.begin().await?;
         let delete = Query::new("stock_delete_location", DELETE).bind(code.to_owned());

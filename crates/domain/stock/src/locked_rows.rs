@@ -1,10 +1,12 @@
 //! SKUs whose stock rows are locked by another client.
 //!
-//! Batching makes strangers depend on each other. If an administrator leaves a transaction open on the row of one lamp, a batch with one order
-//! for that lamp waits, and with it the orders for a hundred other SKUs and all batches behind them.
+//! Batching makes strangers depend on each other. If an administrator leaves a transaction open on
+//! the row of one lamp, a batch with one order for that lamp waits, and with it the orders for a
+//! hundred other SKUs and all batches behind them.
 //!
-//! So a batch waits only briefly for its locks, and the SKUs that it could not lock are recorded here. Their commands wait outside of the batch
-//! queue until the row is free or their deadline has passed, while all other SKUs keep selling.
+//! So a batch waits only briefly for its locks, and the SKUs that it could not lock are recorded
+//! here. Their commands wait outside of the batch queue until the row is free or their deadline has
+//! passed, while all other SKUs keep selling.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -18,8 +20,8 @@ use crate::observe;
 
 /// Longest wait of a batch for a row lock, and the interval at which locked rows are checked.
 pub(crate) const LOCK_WAIT: Duration = Duration::from_millis(100);
-/// Number of rows above which a check drops those without a waiting command. It bounds the cost of a check while another
-/// client has locked the whole table.
+/// Number of rows above which a check drops those without a waiting command. It bounds the cost of
+/// a check while another client has locked the whole table.
 const MAX_IDLE: usize = 1000;
 
 /// The locked rows by SKU.
@@ -60,8 +62,8 @@ impl LockedRows {
         starts
     }
 
-    /// Removes those of the `checked` SKUs, which are sorted, whose row is free or was locked by another transaction since.
-    /// Returns whether no SKU is left.
+    /// Removes those of the `checked` SKUs, which are sorted, whose row is free or was locked by
+    /// another transaction since. Returns whether no SKU is left.
     pub(crate) fn update(&self, checked: &[String], locks: Vec<RowLock>) -> bool {
         let locks = locks.into_iter().map(|lock| (lock.sku, lock.holder));
         let holders: BTreeMap<String, Option<i64>> = locks.collect();
@@ -91,8 +93,8 @@ impl LockedRows {
         self.blocking(command).is_some()
     }
 
-    /// Waits until a command needs no locked row. Returns `false` if that takes longer than `max_wait`, or if too many
-    /// commands wait already.
+    /// Waits until a command needs no locked row. Returns `false` if that takes longer than
+    /// `max_wait`, or if too many commands wait already.
     pub(crate) async fn wait(&self, command: &Command, max_wait: Duration) -> bool {
         if !self.block(command) {
             return true;

@@ -26,7 +26,8 @@ pub(crate) fn queue_depth(depth: usize) {
     gauge!("stanchion_stock_batch_queue_depth").set(number(depth));
 }
 
-/// `stanchion_stock_locked_skus`: SKUs that are kept out of the queue, because another client has locked their rows.
+/// `stanchion_stock_locked_skus`: SKUs that are kept out of the queue, because another client has
+/// locked their rows.
 pub(crate) fn locked_rows(count: usize) {
     gauge!("stanchion_stock_locked_skus").set(number(count));
 }
@@ -41,12 +42,14 @@ pub(crate) fn expired(count: usize) {
     counter!("stanchion_stock_expired_total").increment(u64::try_from(count).unwrap_or(u64::MAX));
 }
 
-/// `stanchion_stock_unreleasable_reservations`: expired reservations that the database refuses to end.
+/// `stanchion_stock_unreleasable_reservations`: expired reservations that the database refuses to
+/// end.
 pub(crate) fn unreleasable(count: usize) {
     gauge!("stanchion_stock_unreleasable_reservations").set(number(count));
 }
 
-/// `stanchion_stock_oldest_unshipped_seconds`: time since the oldest order with unshipped units was confirmed.
+/// `stanchion_stock_oldest_unshipped_seconds`: time since the oldest order with unshipped units was
+/// confirmed.
 pub(crate) fn oldest_unshipped(age: Duration) {
     gauge!("stanchion_stock_oldest_unshipped_seconds").set(age.as_secs_f64());
 }

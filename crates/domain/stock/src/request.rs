@@ -24,15 +24,17 @@ const MAX_KEY: usize = 255;
 pub struct Reserve {
     /// The quantities. All lines are reserved or none.
     pub lines: Lines,
-    /// The locations from which units may be reserved, in order; empty for all of them by priority. One location that has the whole
-    /// cart is preferred. A reservation with a list cannot backorder.
+    /// The locations from which units may be reserved, in order; empty for all of them by priority.
+    /// One location that has the whole cart is preferred. A reservation with a list cannot
+    /// backorder.
     pub locations: Vec<String>,
     /// Lifetime of the reservation; `None` for [`StockConfig::default_ttl`].
     pub ttl: Option<Duration>,
-    /// A name by which the reservation can be found, with 1 to [`MAX_REFERENCE`] characters. It need not be unique.
+    /// A name by which the reservation can be found, with 1 to [`MAX_REFERENCE`] characters. It
+    /// need not be unique.
     pub reference: Option<String>,
-    /// Whether the cart may take the [safety stock](crate::StockRow::safety_stock), for example at a till, where the customer has the
-    /// unit in hand.
+    /// Whether the cart may take the [safety stock](crate::StockRow::safety_stock), for example at
+    /// a till, where the customer has the unit in hand.
     pub use_safety_stock: bool,
     /// The caller's idempotency key.
     pub key: Option<IdempotencyKey>,
@@ -41,11 +43,14 @@ pub struct Reserve {
 /// A change of a held or confirmed reservation.
 #[derive(Clone, Debug, Default)]
 pub struct Amend {
-    /// The lines that replace all current ones; `None` keeps them. A confirmed reservation can only lose unshipped units.
+    /// The lines that replace all current ones; `None` keeps them. A confirmed reservation can only
+    /// lose unshipped units.
     pub lines: Option<Lines>,
-    /// The locations that replace [`Reserve::locations`]; `None` keeps them. Unshipped units elsewhere move to these locations.
+    /// The locations that replace [`Reserve::locations`]; `None` keeps them. Unshipped units
+    /// elsewhere move to these locations.
     pub locations: Option<Vec<String>>,
-    /// The lifetime of a held reservation from now on; `None` keeps the expiry. It ends [`StockConfig::longest_ttl`] after the creation at the latest.
+    /// The lifetime of a held reservation from now on; `None` keeps the expiry. It ends
+    /// [`StockConfig::longest_ttl`] after the creation at the latest.
     pub ttl: Option<Duration>,
     /// As [`Reserve::use_safety_stock`], for the units that this change adds.
     pub use_safety_stock: bool,
@@ -60,8 +65,9 @@ pub struct Amend {
 pub struct Confirm {
     /// The lines that were paid for; `None` for all. The rest is released.
     pub lines: Option<Lines>,
-    /// Whether an expired reservation gets [`Refusal::Expired`](crate::Refusal::Expired) instead of being reserved again. The caller can
-    /// then check that its products are still for sale, and repeat the call without this flag.
+    /// Whether an expired reservation gets [`Refusal::Expired`](crate::Refusal::Expired) instead of
+    /// being reserved again. The caller can then check that its products are still for sale, and
+    /// repeat the call without this flag.
     pub only_held: bool,
     /// The required version of the cart, which is the one that the customer paid for. It still
     /// matches if the cart has only expired since.
@@ -139,11 +145,14 @@ pub struct Release {
 pub struct Count {
     /// The SKU.
     pub sku: String,
-    /// Code of the location. `None` is the default one, and is refused if the SKU has ever had units at another sellable location.
+    /// Code of the location. `None` is the default one, and is refused if the SKU has ever had
+    /// units at another sellable location.
     pub location: Option<String>,
-    /// Units on the shelf, including those that are promised and not shipped; at most [`MAX_ON_HAND`]. A negative number means 0.
+    /// Units on the shelf, including those that are promised and not shipped; at most
+    /// [`MAX_ON_HAND`]. A negative number means 0.
     pub on_hand: i64,
-    /// The time of the count, up to [`MAX_COUNT_AGE`] ago; `None` for now. Units that have arrived or left since are applied on top.
+    /// The time of the count, up to [`MAX_COUNT_AGE`] ago; `None` for now. Units that have arrived
+    /// or left since are applied on top.
     pub counted_at: Option<Timestamp>,
     /// The required quantity on hand at the location before the count. A SKU without a row has 0.
     pub expected: Option<i64>,
@@ -207,7 +216,8 @@ pub struct Adjust {
     pub key: Option<IdempotencyKey>,
 }
 
-/// A move of units from one location to another. Reservations stay where they are, so it can leave the first location short.
+/// A move of units from one location to another. Reservations stay where they are, so it can leave
+/// the first location short.
 #[derive(Clone, Debug, Default)]
 pub struct Transfer {
     /// The SKU.
@@ -234,12 +244,15 @@ pub struct Transfer {
 pub struct Configure {
     /// The SKU. It need not have received units yet.
     pub sku: String,
-    /// Stock is reported as low when this many units or fewer are available. With 0, only sold-out stock is reported.
+    /// Stock is reported as low when this many units or fewer are available. With 0, only sold-out
+    /// stock is reported.
     pub low_stock: Option<i64>,
-    /// Whether the SKU gives up its own threshold, and follows the [default](crate::DefaultThreshold) again. `low_stock` overrides it.
+    /// Whether the SKU gives up its own threshold, and follows the
+    /// [default](crate::DefaultThreshold) again. `low_stock` overrides it.
     pub resets_low_stock: bool,
-    /// Number of units that may be promised beyond the stock, 0 to [`MAX_QUANTITY`]. A limit below the current backorders leaves the
-    /// SKU short. Confirmed orders stay, but carts can be confirmed only within the new limit.
+    /// Number of units that may be promised beyond the stock, 0 to [`MAX_QUANTITY`]. A limit below
+    /// the current backorders leaves the SKU short. Confirmed orders stay, but carts can be
+    /// confirmed only within the new limit.
     pub backorder_limit: Option<i64>,
     /// Whether the limit returns to 0, as if it had never been set. `backorder_limit` overrides it.
     pub resets_backorder_limit: bool,

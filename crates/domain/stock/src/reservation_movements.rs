@@ -1,7 +1,8 @@
 //! The movements of one reservation.
 //!
-//! The ledger has no index by reservation, because every sale would have to update it. But an order from Monday that shipped on Tuesday can
-//! only have movements of its own SKUs between those days. So we find that range in each SKU's ledger, and read nothing else.
+//! The ledger has no index by reservation, because every sale would have to update it. But an order
+//! from Monday that shipped on Tuesday can only have movements of its own SKUs between those days.
+//! So we find that range in each SKU's ledger, and read nothing else.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -49,10 +50,12 @@ pub struct ReservationMovement {
     pub quantity: i64,
     /// Name of its author; `null` for reserving, amending, confirming and expiry.
     pub author_name: Option<String>,
-    /// Time of the movement, by the database's clock. The movements of one request have the same time.
+    /// Time of the movement, by the database's clock. The movements of one request have the same
+    /// time.
     #[schema(value_type = String, format = DateTime)]
     pub at: Timestamp,
-    /// Time at which the units moved, if that was reported. A shipment that is taken back has the time of that shipment.
+    /// Time at which the units moved, if that was reported. A shipment that is taken back has the
+    /// time of that shipment.
     #[schema(value_type = Option<String>, format = DateTime)]
     pub occurred_at: Option<Timestamp>,
 }
@@ -75,7 +78,8 @@ struct Ledger {
 }
 
 impl ReservationMovements {
-    /// Finds the movements of the SKUs that a reservation has now, including those under their previous SKUs.
+    /// Finds the movements of the SKUs that a reservation has now, including those under their
+    /// previous SKUs.
     ///
     /// # Errors
     /// [`StockError::Store`].
@@ -109,7 +113,8 @@ impl ReservationMovements {
 }
 
 impl Ledger {
-    /// Finds the versions from the creation of a reservation to its last change, or to the current time if it is open.
+    /// Finds the versions from the creation of a reservation to its last change, or to the current
+    /// time if it is open.
     async fn versions_during(
         &self,
         store: &Store,
@@ -134,7 +139,8 @@ impl Ledger {
     }
 }
 
-/// Lists the ledgers that can have movements of a reservation. It stops once they are more than [`MAX_CART_SKUS`].
+/// Lists the ledgers that can have movements of a reservation. It stops once they are more than
+/// [`MAX_CART_SKUS`].
 async fn ledgers(store: &Store, reservation: &Reservation) -> Result<Vec<Ledger>, StoreError> {
     let mut epochs = BTreeMap::new();
     for part in reservation.parts().filter(|part| part.counted) {
@@ -201,7 +207,8 @@ mod tests {
     const MOVEMENT: &str = "INSERT INTO stanchion_stock.stock_movements (sku, version, kind, on_hand_delta, reserved_delta, reservation_id,
         at) VALUES ('A', $1, 'reserved', 0, $1, $2, timestamptz 'epoch' + $3)";
 
-    /// A best seller has one movement each second, of which only a few are stored here. The retention has removed the first 300,000.
+    /// A best seller has one movement each second, of which only a few are stored here. The
+    /// retention has removed the first 300,000.
     async fn examine_a_long_ledger(store: &Store) {
         let id = Uuid::max();
         let time = |version: i64| Timestamp::from_micros(version * 1_000_000);

@@ -1,8 +1,9 @@
 //! Removal of old movements and reservations.
 //!
-//! The audit adds up all movements of a SKU, so none can simply be deleted. Like an accountant who closes a year, we carry their sum forward
-//! as an *opening balance*. If versions 1 to 900 of a tent are old, the balance says that it had 12 units in Berlin after version 900, and
-//! the ledger continues with 901. The database lets a movement be deleted only once a balance covers it.
+//! The audit adds up all movements of a SKU, so none can simply be deleted. Like an accountant who
+//! closes a year, we carry their sum forward as an *opening balance*. If versions 1 to 900 of a
+//! tent are old, the balance says that it had 12 units in Berlin after version 900, and the ledger
+//! continues with 901. The database lets a movement be deleted only once a balance covers it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -20,10 +21,11 @@ use crate::model::BACKORDER;
 /// Shortest allowed retention period. It exceeds the longest lifetime of a reservation plus that of
 /// its idempotency key.
 pub const MIN_RETENTION: Duration = Duration::from_hours(45 * 24);
-/// Largest number of rows that one statement reads or deletes. On SQLite, sales wait for each deletion.
+/// Largest number of rows that one statement reads or deletes. On SQLite, sales wait for each
+/// deletion.
 const PAGE: i64 = 1_000;
-/// Largest number of ids that are collected from idempotency keys. Later ones all count as named, which rarely matters, because keys
-/// expire long before their reservations are old.
+/// Largest number of ids that are collected from idempotency keys. Later ones all count as named,
+/// which rarely matters, because keys expire long before their reservations are old.
 const MAX_NAMED: usize = 100_000;
 
 const CUTOFF: &str = "SELECT now() - $1 AS cutoff_at";
@@ -101,11 +103,12 @@ impl Retention {
     /// ended longer ago than that. A reservation is kept while it has unshipped units, or while a
     /// stored idempotency key refers to it.
     ///
-    /// It works in short transactions that lock no stock, so sales go on. It can be interrupted at any point, and several processes can
-    /// run it at the same time.
+    /// It works in short transactions that lock no stock, so sales go on. It can be interrupted at
+    /// any point, and several processes can run it at the same time.
     ///
     /// # Errors
-    /// [`StockError::Invalid`] if `keep` is shorter than [`MIN_RETENTION`], or [`StockError::Store`].
+    /// [`StockError::Invalid`] if `keep` is shorter than [`MIN_RETENTION`], or
+    /// [`StockError::Store`].
     pub async fn apply(&self, keep: Duration) -> Result<Removed, StockError> {
         if keep < MIN_RETENTION {
             return Err(Invalid::Retention.into());
@@ -195,7 +198,8 @@ impl Retention {
         Ok(old.len())
     }
 
-    /// Ids are ordered by the time of their creation, so the old reservations are at the start of the primary key.
+    /// Ids are ordered by the time of their creation, so the old reservations are at the start of
+    /// the primary key.
     async fn delete_reservations(
         &self,
         cutoff: Timestamp,

@@ -1,9 +1,12 @@
-//! What has sold on each day, and for how long each SKU was on sale. Reports are built from these two.
+//! What has sold on each day, and for how long each SKU was on sale. Reports are built from these
+//! two.
 //!
-//! The daily totals come from the orders, because the ledger has no movement for an untracked variant, for a bundle, or for a return that
-//! was not restocked. A sale writes nothing for them. Instead, each order remembers what it has added to the totals, and as of which
-//! version. An index lists the orders whose version has risen since, and [`SalesTotals::update`] adds the difference. So the orders from
-//! before the first run count too, and so do those of a release that knows nothing of the totals.
+//! The daily totals come from the orders, because the ledger has no movement for an untracked
+//! variant, for a bundle, or for a return that was not restocked. A sale writes nothing for them.
+//! Instead, each order remembers what it has added to the totals, and as of which version. An index
+//! lists the orders whose version has risen since, and [`SalesTotals::update`] adds the difference.
+//! So the orders from before the first run count too, and so do those of a release that knows
+//! nothing of the totals.
 
 mod calendar;
 mod on_sale;
@@ -104,10 +107,11 @@ impl SalesTotals {
         Ok(set.execute(&self.0).await?)
     }
 
-    /// Adds the changes of up to 200 orders to the totals, the newest first. Returns the number of rows that it has worked on.
+    /// Adds the changes of up to 200 orders to the totals, the newest first. Returns the number of
+    /// rows that it has worked on.
     ///
-    /// Call it about once a second, and sooner after a large result. It costs one read if there is nothing to do. It can be canceled, and
-    /// several servers can run it at the same time.
+    /// Call it about once a second, and sooner after a large result. It costs one read if there is
+    /// nothing to do. It can be canceled, and several servers can run it at the same time.
     ///
     /// # Errors
     /// Those of the database.
@@ -129,7 +133,8 @@ impl SalesTotals {
     /// Records when each SKU has sold out or come back in stock since the last call, so that sales
     /// rates can leave out the time without stock. It reads all stock rows, and the new movements.
     ///
-    /// Call it a few times an hour. It can be canceled, and several servers can run it at the same time.
+    /// Call it a few times an hour. It can be canceled, and several servers can run it at the same
+    /// time.
     ///
     /// # Errors
     /// Those of the database.
@@ -137,7 +142,8 @@ impl SalesTotals {
         on_sale::trace(&self.0, &self.progress().await?).await
     }
 
-    /// Counts the orders among the next reservations again, in the new time zone. If one of them is locked, the next call repeats them.
+    /// Counts the orders among the next reservations again, in the new time zone. If one of them is
+    /// locked, the next call repeats them.
     async fn redate(&self, progress: &SalesProgress, after: Uuid) -> Result<usize, StoreError> {
         let ids = Query::new("sales_next_ids", IDS)
             .bind(after)

@@ -168,8 +168,10 @@ impl Stock {
     /// Reserves units, all lines or none, until the reservation is confirmed, released or expired.
     ///
     /// # Errors
-    /// [`StockError::Invalid`]; [`StockError::Refused`] with [`Refusal::Insufficient`], [`Refusal::UnknownLocations`],
-    /// [`Refusal::UnsellableLocations`], [`Refusal::TooManyUnits`], [`Refusal::TooManySkus`] or [`Refusal::KeyReused`]; [`StockError::Contended`], [`StockError::Busy`] or [`StockError::Store`].
+    /// [`StockError::Invalid`]; [`StockError::Refused`] with [`Refusal::Insufficient`],
+    /// [`Refusal::UnknownLocations`], [`Refusal::UnsellableLocations`], [`Refusal::TooManyUnits`],
+    /// [`Refusal::TooManySkus`] or [`Refusal::KeyReused`]; [`StockError::Contended`],
+    /// [`StockError::Busy`] or [`StockError::Store`].
     pub async fn reserve(
         &self,
         reserve: Reserve,
@@ -243,11 +245,13 @@ impl Stock {
         Ok(Vec::new())
     }
 
-    /// Changes the quantity on hand: a receipt, a loss or a correction. A loss is accepted even if its units are promised.
+    /// Changes the quantity on hand: a receipt, a loss or a correction. A loss is accepted even if
+    /// its units are promised.
     ///
     /// # Errors
-    /// [`StockError::Refused`] with [`Refusal::VersionConflict`], [`Refusal::OutOfBounds`], [`Refusal::UnknownLocations`],
-    /// [`Refusal::IsBundle`], [`Refusal::FutureTime`] or [`Refusal::KeyReused`]; otherwise as for [`Stock::reserve`].
+    /// [`StockError::Refused`] with [`Refusal::VersionConflict`], [`Refusal::OutOfBounds`],
+    /// [`Refusal::UnknownLocations`], [`Refusal::IsBundle`], [`Refusal::FutureTime`] or
+    /// [`Refusal::KeyReused`]; otherwise as for [`Stock::reserve`].
     pub async fn adjust(
         &self,
         mut adjust: Adjust,
@@ -258,7 +262,8 @@ impl Stock {
         row(self.decide(Action::Adjust(adjust), key, tx).await?)
     }
 
-    /// Moves units from one location to another, as two movements. Reservations keep their locations, even if that leaves them short.
+    /// Moves units from one location to another, as two movements. Reservations keep their
+    /// locations, even if that leaves them short.
     ///
     /// # Errors
     /// As for [`Stock::adjust`].
@@ -276,8 +281,8 @@ impl Stock {
     /// records no movement.
     ///
     /// # Errors
-    /// [`StockError::Refused`] with [`Refusal::VersionConflict`], [`Refusal::IsBundle`] or [`Refusal::KeyReused`]; otherwise as for
-    /// [`Stock::reserve`].
+    /// [`StockError::Refused`] with [`Refusal::VersionConflict`], [`Refusal::IsBundle`] or
+    /// [`Refusal::KeyReused`]; otherwise as for [`Stock::reserve`].
     pub async fn configure(
         &self,
         mut configure: Configure,
@@ -393,7 +398,8 @@ impl Stock {
         self.queue.depth()
     }
 
-    /// Decides an action. Starts again with more rows if it names a bundle whose components were not known.
+    /// Decides an action. Starts again with more rows if it names a bundle whose components were
+    /// not known.
     async fn decide(
         &self,
         action: Action,
@@ -444,7 +450,8 @@ impl Stock {
     async fn run_strategy(&self, command: Command) -> Result<Outcome, StockError> {
         let engine = &self.engine;
         match self.strategy {
-            // A count that changes nothing keeps the row's version, so only the lock orders it with a late report.
+            // A count that changes nothing keeps the row's version, so only the lock orders it with
+            // a late report.
             Strategy::Optimistic if Purpose::of(&command.action).is_some() => {
                 pessimistic::run(engine, engine.batch([command])).await
             }

@@ -14,11 +14,13 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Strategy {
-    /// Reads without a lock, writes if the versions are unchanged, and retries after a pause otherwise.
+    /// Reads without a lock, writes if the versions are unchanged, and retries after a pause
+    /// otherwise.
     Optimistic,
     /// Locks the rows in the order of their SKUs, decides and writes.
     Pessimistic,
-    /// Reserves a single line with one conditional statement, and locks the rows for everything else.
+    /// Reserves a single line with one conditional statement, and locks the rows for everything
+    /// else.
     Atomic,
     /// Decides the commands that arrive during a transaction together in the next one.
     #[default]

@@ -9,13 +9,15 @@ use crate::observe;
 
 /// Shortest pause before the database is asked again to end the reservations that it rejected.
 const RETRY_AFTER: Duration = Duration::from_mins(1);
-/// The pause is at least this many times the duration of the last round, so that rejections cause little load.
+/// The pause is at least this many times the duration of the last round, so that rejections cause
+/// little load.
 const PAUSE_FACTOR: u32 = 10;
 
 /// Position of the sweeper among the expired reservations.
 ///
-/// Normally each search begins with the oldest one. After a rejection the searches continue behind the reservations that were
-/// tried, so that any number of rejected ones cannot hide the others. They are tried again in the next round.
+/// Normally each search begins with the oldest one. After a rejection the searches continue behind
+/// the reservations that were tried, so that any number of rejected ones cannot hide the others.
+/// They are tried again in the next round.
 #[derive(Debug, Default)]
 pub(crate) struct Sweep {
     after: (Timestamp, Uuid),

@@ -1,7 +1,8 @@
 //! The low-stock threshold and the safety stock of SKUs that have none of their own.
 //!
-//! Each row has a copy of both. A sale therefore reads nothing but its rows, and the level of a row changes only with its version, which is
-//! what the change feed announces. In return, a new default has to be copied to all rows.
+//! Each row has a copy of both. A sale therefore reads nothing but its rows, and the level of a row
+//! changes only with its version, which is what the change feed announces. In return, a new default
+//! has to be copied to all rows.
 
 use std::time::Duration;
 
@@ -17,7 +18,8 @@ pub(crate) const VALUE: &str =
 const GET: &str =
     "SELECT low_stock, safety_stock, version, is_applied, coalesce(recheck_at <= now(), false) AS is_due
     FROM stanchion_stock.settings WHERE id = 1";
-/// Repeating a safety stock copies it again, which repairs the rows that the audit finds without it.
+/// Repeating a safety stock copies it again, which repairs the rows that the audit finds without
+/// it.
 const SET: &str = "INSERT INTO stanchion_stock.settings AS s (id, low_stock, safety_stock, version, is_applied, recheck_at)
     VALUES (1, $1, coalesce($3, 0), 1, false, now() + $2)
     ON CONFLICT (id) DO UPDATE SET low_stock = excluded.low_stock, safety_stock = coalesce($3, s.safety_stock),
@@ -28,7 +30,8 @@ const FINISH: &str = "UPDATE stanchion_stock.settings SET is_applied = true, rec
 
 /// Number of rows in a transaction. Buyers of these SKUs wait for it.
 const CHUNK: u32 = 200;
-/// Time after a change at which the rows are checked again. A transaction that has read the old default may add its row in between.
+/// Time after a change at which the rows are checked again. A transaction that has read the old
+/// default may add its row in between.
 const RECHECK_DELAY: Duration = Duration::from_secs(60);
 
 /// The settings of SKUs that have none of their own.
@@ -40,7 +43,8 @@ pub struct Defaults {
     pub safety_stock: i64,
 }
 
-/// The default low-stock threshold and safety stock in a database with the tables of [`MIGRATIONS`](crate::MIGRATIONS). Cheap to clone.
+/// The default low-stock threshold and safety stock in a database with the tables of
+/// [`MIGRATIONS`](crate::MIGRATIONS). Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct DefaultThreshold {
     store: Store,
@@ -82,7 +86,8 @@ impl DefaultThreshold {
         }))
     }
 
-    /// Stores new defaults; `None` keeps the safety stock. New SKUs get them at once, and existing ones from [`DefaultThreshold::apply`].
+    /// Stores new defaults; `None` keeps the safety stock. New SKUs get them at once, and existing
+    /// ones from [`DefaultThreshold::apply`].
     ///
     /// # Errors
     /// [`StockError::Invalid`] or [`StockError::Store`].

@@ -15,7 +15,8 @@ use crate::files::{self, File};
 stanchion_kernel::section! {
     /// `[console]`: the web console.
     [console] ConsoleSection {
-        /// Whether the server serves the console at `/`. The console can do only what the API allows for whoever is signed in.
+        /// Whether the server serves the console at `/`. The console can do only what the API
+        /// allows for whoever is signed in.
         enabled: bool = true, Boolean;
     }
 }
@@ -29,7 +30,8 @@ pub struct Console {
 }
 
 impl Console {
-    /// Creates the module. `image_url` is the text in front of `/media/` in the URLs of images, which is empty if they are relative.
+    /// Creates the module. `image_url` is the text in front of `/media/` in the URLs of images,
+    /// which is empty if they are relative.
     ///
     /// # Errors
     /// If `image_url` cannot be part of a header.
@@ -56,7 +58,8 @@ impl Console {
         };
         let headers = response.headers_mut();
         headers.insert(ETAG, file.etag.clone().header());
-        // Browsers revalidate every file, so that they do not mix the modules of two versions after an upgrade.
+        // Browsers revalidate every file, so that they do not mix the modules of two versions after
+        // an upgrade.
         headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
         headers.insert(CONTENT_SECURITY_POLICY, self.policy.clone());
         Ok(response)
@@ -93,7 +96,8 @@ async fn file(
     console.respond(&path, cached, &headers).await
 }
 
-/// Returns the content security policy. `blob:` is for the images of a private catalog, which the console downloads with its key.
+/// Returns the content security policy. `blob:` is for the images of a private catalog, which the
+/// console downloads with its key.
 fn policy(image_url: &str) -> String {
     let origin: Vec<&str> = image_url.split('/').take(3).collect();
     let images = format!("'self' blob: {}", origin.join("/"));

@@ -99,7 +99,8 @@ const TYPES: [(&str, &str, When); 28] = [
     ("incident.resolved", INCIDENT_TOPIC, When::State("resolved")),
 ];
 
-/// Returns the scope that the events of a type require. Keys of categories, markets and locales include the hidden ones.
+/// Returns the scope that the events of a type require. Keys of categories, markets and locales
+/// include the hidden ones.
 fn scope(r#type: &str) -> Option<Scope> {
     Some(match r#type.split_once('.')?.0 {
         "feed" => return None,
@@ -111,7 +112,8 @@ fn scope(r#type: &str) -> Option<Scope> {
     })
 }
 
-/// Lists the event types in the OpenAPI document. `clients/events.py` makes the clients' types from it, and names the fields of `data`.
+/// Lists the event types in the OpenAPI document. `clients/events.py` makes the clients' types from
+/// it, and names the fields of `data`.
 pub(crate) struct EventType;
 
 impl PartialSchema for EventType {
@@ -195,7 +197,8 @@ impl Types {
         Err(forbidden(*first).detail(format!("the event types also require the scopes {names}")))
     }
 
-    /// Like [`Types::authorize`], for actions that reveal no event. An operator must be able to see and stop every webhook.
+    /// Like [`Types::authorize`], for actions that reveal no event. An operator must be able to see
+    /// and stop every webhook.
     pub(crate) fn authorize_unless_operator(&self, caller: &Caller) -> Result<(), Problem> {
         if caller.scopes.allows(Scope::Ops) {
             Ok(())
@@ -228,8 +231,9 @@ pub(crate) struct Encoder {
 }
 
 impl Encoder {
-    /// Creates the event of an entry. Its id contains the incarnation, because the numbers of entries can repeat after a restore.
-    /// `product_id` is the product of an entry that names a SKU.
+    /// Creates the event of an entry. Its id contains the incarnation, because the numbers of
+    /// entries can repeat after a restore. `product_id` is the product of an entry that names a
+    /// SKU.
     pub(crate) async fn of_entry(
         &self,
         store: &Store,
@@ -303,8 +307,8 @@ async fn read_incident(store: &Store, id: Uuid) -> Result<Option<Incident>, Stor
     Ok(incidents.find(|incident| incident.id == id))
 }
 
-/// Returns the fields of an incident that may leave the server. Each is listed here, because others contain the error messages,
-/// attributes and log lines of services, which can have personal data.
+/// Returns the fields of an incident that may leave the server. Each is listed here, because others
+/// contain the error messages, attributes and log lines of services, which can have personal data.
 fn finding(incident: &Incident) -> Value {
     let cause = incident.cause.as_ref().map(|cause| {
         json!({

@@ -58,7 +58,8 @@ impl Decoder {
     /// Checks the settings of the source `name`. `inbox` is the URL in `media.inbox`.
     ///
     /// # Errors
-    /// If a key is missing, has no effect in this format, or names a kind that no worker would run or that is internal.
+    /// If a key is missing, has no effect in this format, or names a kind that no worker would run
+    /// or that is internal.
     pub fn new(
         name: &str,
         section: &SourceSection,
@@ -117,8 +118,8 @@ impl Decoder {
         })
     }
 
-    /// Returns the jobs of a message; none for a tombstone, or a notification that announces no file. A second delivery gives the same
-    /// unique keys, unless the message has no id at all.
+    /// Returns the jobs of a message; none for a tombstone, or a notification that announces no
+    /// file. A second delivery gives the same unique keys, unless the message has no id at all.
     ///
     /// # Errors
     /// The reason why the message is invalid.
@@ -246,7 +247,8 @@ impl Decoder {
                 .update(&(part.len() as u64).to_le_bytes())
                 .update(part);
         }
-        // The source's queue can change between two deliveries of a message, so it must not be part of the key.
+        // The source's queue can change between two deliveries of a message, so it must not be part
+        // of the key.
         let queue = QueueName::new(crate::handlers::EVENTS_QUEUE).expect("a valid name");
         Unique {
             key: Unique::key(&queue, &job.kind, hasher.finalize().as_bytes()),
@@ -271,7 +273,8 @@ fn producer_id(name: &str, id: &RawValue) -> Result<String, String> {
     }
 }
 
-/// Returns the time of publishing if it is plausible. Producers confuse seconds and milliseconds, for example.
+/// Returns the time of publishing if it is plausible. Producers confuse seconds and milliseconds,
+/// for example.
 pub(crate) fn published_at(message: &Message, now: Timestamp) -> Option<Timestamp> {
     let is_plausible =
         |at: &Timestamp| now.since(*at) <= MAX_AGE && at.since(now) <= Duration::from_mins(1);

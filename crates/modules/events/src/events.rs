@@ -31,7 +31,8 @@ use crate::{
 
 /// Interval at which loops read their switches, which are in memory.
 pub(crate) const PAUSE_POLL: Duration = Duration::from_millis(100);
-/// Time after a stop in which a source may acknowledge its last batch, and a webhook may save its cursor.
+/// Time after a stop in which a source may acknowledge its last batch, and a webhook may save its
+/// cursor.
 const STOP_GRACE: Duration = Duration::from_secs(3);
 
 /// Sources and webhooks whose settings are valid.
@@ -102,7 +103,8 @@ impl Plan {
         Ok(plan)
     }
 
-    /// Connects to every broker and webhook, without taking a message or sending an event. Returns the section of each with the result.
+    /// Connects to every broker and webhook, without taking a message or sending an event. Returns
+    /// the section of each with the result.
     pub async fn check(&self) -> Vec<(String, Result<String, BrokerError>)> {
         let sources = self.sources.iter().map(async |source| {
             let backlog = async {
@@ -256,7 +258,8 @@ pub struct Events {
 }
 
 impl Events {
-    /// Stores the cursors of new webhooks. Call it before the server accepts writes, so that they miss none.
+    /// Stores the cursors of new webhooks. Call it before the server accepts writes, so that they
+    /// miss none.
     pub async fn open(
         host: &Host,
         jobs_api: &Arc<JobsApi>,
@@ -295,7 +298,8 @@ impl Events {
         jobs_api.start_in_background("events", Duty::Work, work)
     }
 
-    /// Runs each source and webhook in a task of its own. Returns within three seconds of `stop`, even if a broker hangs.
+    /// Runs each source and webhook in a task of its own. Returns within three seconds of `stop`,
+    /// even if a broker hangs.
     pub(crate) async fn run(self, stop: CancellationToken) {
         let mut tasks = JoinSet::new();
         for index in 0..self.plan.sources.len() {

@@ -60,7 +60,8 @@ pub(crate) fn dead_letter(
     reason: String,
 ) -> NewJob {
     let kept = &message.body[..message.body.len().min(KEPT_BYTES)];
-    // A cut can split a character. In JSON, quotes and control characters need more room than Base64.
+    // A cut can split a character. In JSON, quotes and control characters need more room than
+    // Base64.
     let text = kept.utf8_chunks().next().map_or("", |chunk| chunk.valid());
     let is_whole = text.len() == kept.len()
         || (kept.len() < message.body.len() && kept.len() - text.len() < 4);
@@ -94,7 +95,8 @@ impl Events {
             .with::<InvalidMessage>(move |args, context| decode.clone().decode_again(args, context))
     }
 
-    /// Fails with the reason, unless the settings have changed. So a retry of the dead letter repairs a wrong `kinds`, for example.
+    /// Fails with the reason, unless the settings have changed. So a retry of the dead letter
+    /// repairs a wrong `kinds`, for example.
     async fn decode_again(self, args: InvalidArgs, context: Context) -> Result<(), Failure> {
         let body = match args.body {
             KeptBody::Text(text) => text.into_bytes(),

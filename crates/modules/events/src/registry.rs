@@ -1,7 +1,9 @@
-//! The webhooks of a server: those of its configuration, and those that API callers have stored in the database.
+//! The webhooks of a server: those of its configuration, and those that API callers have stored in
+//! the database.
 //!
-//! Every server reads the table once a second, and replaces a webhook whose revision has changed. The table has a few dozen rows at
-//! most, and polling needs no special case for a restore or a failover.
+//! Every server reads the table once a second, and replaces a webhook whose revision has changed.
+//! The table has a few dozen rows at most, and polling needs no special case for a restore or a
+//! failover.
 
 mod changes;
 mod headers;
@@ -26,7 +28,8 @@ use crate::{EventFormat, Services};
 pub(crate) use changes::{MAX_OVERLAP, WebhookInput};
 
 const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
-/// Largest number of names from the API in the metrics. A label stays in memory after its webhook is deleted.
+/// Largest number of names from the API in the metrics. A label stays in memory after its webhook
+/// is deleted.
 const MAX_LABELS: usize = 500;
 const UNREADABLE: &str = "cannot decrypt the URL and the secret, usually because `auth.secret` has changed; send \
     this webhook's PUT request again to get a new secret";
@@ -61,7 +64,8 @@ pub(crate) struct Registry {
     configured: BTreeMap<String, Arc<Spec>>,
     rules: Rules,
     current: RwLock<BTreeMap<String, Arc<Webhook>>>,
-    /// Held during a refresh, which also keeps an older reading of the table from replacing a newer one.
+    /// Held during a refresh, which also keeps an older reading of the table from replacing a newer
+    /// one.
     labels: Mutex<Labels>,
     changed: Notify,
 }

@@ -8,8 +8,9 @@ use stanchion_store::StoreError;
 /// The switches that pause all sources and webhooks.
 pub const ALL_SWITCHES: [Switch; 2] = [Switch::Sources, Switch::Webhooks];
 
-/// Pauses everything in a backup that is being restored, so that a staging copy neither takes the messages of production nor calls its
-/// webhooks. The pause is part of the restored data, so no crash can separate the two.
+/// Pauses everything in a backup that is being restored, so that a staging copy neither takes the
+/// messages of production nor calls its webhooks. The pause is part of the restored data, so no
+/// crash can separate the two.
 pub fn pause_restored(backup: &Connection, id: Uuid, at: Timestamp) -> Result<(), StoreError> {
     ALL_SWITCHES.into_iter().try_for_each(|switch| {
         let origin = Origin {

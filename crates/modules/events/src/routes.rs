@@ -43,8 +43,9 @@ pub(crate) struct SourceList {
 
 /// List the sources
 ///
-/// Each server has its own connection to a broker, so the response describes only this server. It works while the database is unavailable.
-/// To pause a source on all servers, disable the switch `source.NAME`.
+/// Each server has its own connection to a broker, so the response describes only this server. It
+/// works while the database is unavailable. To pause a source on all servers, disable the switch
+/// `source.NAME`.
 #[utoipa::path(get, path = "/v1/sources", tag = "events",
     responses((status = 200, description = "The sources", body = SourceList)))]
 pub(crate) async fn list_sources(State(events): State<Arc<Events>>) -> Json<SourceList> {

@@ -12,11 +12,14 @@ use utoipa::ToSchema;
 section! {
     /// `[sources.NAME]`: a queue or topic whose messages become jobs.
     [sources.NAME] SourceSection {
-        /// Queue or topic in the broker, with its credentials. Required. Kafka needs the parameter `start=earliest` or `start=latest`.
+        /// Queue or topic in the broker, with its credentials. Required. Kafka needs the parameter
+        /// `start=earliest` or `start=latest`.
         url: Option<ServerUrl> = None, Url(&["amqp://", "amqps://", "kafka://", "sqs://"]);
-        /// Format of the messages: a job as for `POST /v1/jobs`, any JSON as the arguments of `kind`, or an S3 notification.
+        /// Format of the messages: a job as for `POST /v1/jobs`, any JSON as the arguments of
+        /// `kind`, or an S3 notification.
         format: Format = Format::Job, Choice(&["job", "json", "s3"]);
-        /// Job queue. The default is the queue for `image.import`; other kinds need a different queue.
+        /// Job queue. The default is the queue for `image.import`; other kinds need a different
+        /// queue.
         queue: String = stanchion_jobs_api::image_import::IMPORT_QUEUE.to_owned(), Text;
         /// Priority of the jobs; 0 is the highest.
         priority: u8 = 4, Integer(0..=9);
@@ -24,12 +27,14 @@ section! {
         kinds: Vec<String> = Vec::new(), Strings;
         /// Job kind for all messages with the format `json`.
         kind: Option<String> = None, Text;
-        /// Field that identifies a message of the format `json`, such as `id` or `detail.event_id`. Messages with the same value become
-        /// one job.
+        /// Field that identifies a message of the format `json`, such as `id` or `detail.event_id`.
+        /// Messages with the same value become one job.
         id_field: Option<String> = None, Text;
-        /// Number of due jobs in this queue and priority at which the source leaves further messages in the broker.
+        /// Number of due jobs in this queue and priority at which the source leaves further
+        /// messages in the broker.
         max_backlog: u32 = 100_000, Integer(1..=10_000_000);
-        /// The same limit for jobs that no worker can start yet: scheduled, retrying and parked ones.
+        /// The same limit for jobs that no worker can start yet: scheduled, retrying and parked
+        /// ones.
         max_delayed: u32 = 100_000, Integer(1..=10_000_000);
     }
 }
@@ -42,16 +47,19 @@ section! {
     [webhooks.NAME] WebhookSection {
         /// HTTP endpoint, or a broker's exchange, queue or topic. Required.
         url: Option<Destination> = None, Url(&["https://", "http://", "amqp://", "amqps://", "kafka://", "sqs://"]);
-        /// Event types, such as `stock.out` or `product.*`. `*` omits `order.*` and `quantity.changed`, and `feed.gap` is always sent.
+        /// Event types, such as `stock.out` or `product.*`. `*` omits `order.*` and
+        /// `quantity.changed`, and `feed.gap` is always sent.
         types: Vec<String> = vec!["*".to_owned()], Strings;
         /// Format of the events: CloudEvents, or messages for a Slack-compatible webhook.
         format: EventFormat = EventFormat::CloudEvents, Choice(&["cloudevents", "slack"]);
-        /// Secrets (`whsec_…`) that sign the requests; CloudEvents over HTTP need at least one. With two, each request has both
-        /// signatures, so that you can rotate them.
+        /// Secrets (`whsec_…`) that sign the requests; CloudEvents over HTTP need at least one.
+        /// With two, each request has both signatures, so that you can rotate them.
         secrets: Vec<Secret> = Vec::new(), Secrets;
-        /// Maximum number of concurrent HTTP requests. Events with the same subject are still sent one after another.
+        /// Maximum number of concurrent HTTP requests. Events with the same subject are still sent
+        /// one after another.
         window: u16 = DEFAULT_WINDOW, Integer(1..=MAX_WINDOW as u64);
-        /// Whether an event is dropped and counted if the RabbitMQ exchange has no binding for it. Otherwise it counts as rejected.
+        /// Whether an event is dropped and counted if the RabbitMQ exchange has no binding for it.
+        /// Otherwise it counts as rejected.
         drop_unroutable: bool = false, Boolean;
     }
 }
@@ -59,7 +67,8 @@ section! {
 section! {
     /// `[events]`: rules for the webhooks that are created through the API.
     [events] EventsSection {
-        /// Private networks that webhooks created through the API may call, for example `10.1.2.0/24`. Public addresses are always allowed.
+        /// Private networks that webhooks created through the API may call, for example
+        /// `10.1.2.0/24`. Public addresses are always allowed.
         allowed_networks: Vec<IpNet> = Vec::new(), Networks;
     }
 }

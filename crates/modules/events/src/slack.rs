@@ -1,4 +1,5 @@
-//! Events as messages for the incoming webhooks of Slack, and of chat servers that accept their format.
+//! Events as messages for the incoming webhooks of Slack, and of chat servers that accept their
+//! format.
 
 use serde_json::{Value, json};
 
@@ -28,7 +29,8 @@ fn literal(text: &str) -> String {
     let mut code = String::from('`');
     let mut previous = ' ';
     for c in text.chars() {
-        // Slack finds addresses also in code. A zero-width space breaks them, and leaves decimal numbers intact.
+        // Slack finds addresses also in code. A zero-width space breaks them, and leaves decimal
+        // numbers intact.
         if previous == '@' || (matches!(previous, '.' | ':') && (c == '/' || c.is_alphabetic())) {
             code.push('\u{200b}');
         }

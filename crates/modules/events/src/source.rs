@@ -29,7 +29,8 @@ const RECOMMIT: Backoff = Backoff {
     cap: Duration::from_secs(1),
     jitter: Jitter::Equal,
 };
-/// Time for which a batch that cannot be committed stays unacknowledged. Then other servers may try it.
+/// Time for which a batch that cannot be committed stays unacknowledged. Then other servers may try
+/// it.
 const HOLD: Duration = Duration::from_mins(1);
 /// Interval at which the messages in the broker are counted.
 const BACKLOG_INTERVAL: Duration = Duration::from_secs(2);
@@ -38,7 +39,8 @@ const FULL_INTERVAL: Duration = Duration::from_secs(1);
 /// Bounds of one transaction, so that it never reaches the statement timeout.
 const TRANSACTION_JOBS: usize = 250;
 const TRANSACTION_BYTES: usize = 4 << 20;
-/// Transactions of one batch that run at the same time, because PostgreSQL gives each of them only one CPU.
+/// Transactions of one batch that run at the same time, because PostgreSQL gives each of them only
+/// one CPU.
 const TRANSACTIONS: usize = 4;
 const OUTCOMES: [&str; 4] = ["enqueued", "duplicate", "invalid", "ignored"];
 
@@ -143,7 +145,8 @@ impl Source {
                 Ok(true) => receiver.acknowledge().await?,
                 Ok(false) => break,
                 Err(_) => {
-                    // Brokers count deliveries. So the source connects again only when this batch shows that writes succeed.
+                    // Brokers count deliveries. So the source connects again only when this batch
+                    // shows that writes succeed.
                     receiver.close().await;
                     self.state().disconnect();
                     commit.await;
@@ -172,7 +175,8 @@ impl Source {
         Ok(())
     }
 
-    /// Returns the number of jobs to take before the queue is counted again. Waits a moment if there is no room.
+    /// Returns the number of jobs to take before the queue is counted again. Waits a moment if
+    /// there is no room.
     ///
     /// It is at most a tenth of each limit, because the other servers fill the same queue.
     async fn room(&self, services: &Services, stop: &CancellationToken) -> u64 {
@@ -210,7 +214,8 @@ impl Source {
         room
     }
 
-    /// Returns the jobs of a batch. An invalid message becomes a job too, which ends as a dead letter.
+    /// Returns the jobs of a batch. An invalid message becomes a job too, which ends as a dead
+    /// letter.
     fn decode(&self, services: &Services, messages: &[Message]) -> Vec<NewJob> {
         let now = self.settings.clock.now();
         let oldest = messages
@@ -263,7 +268,8 @@ impl Source {
         true
     }
 
-    /// Enqueues jobs in one transaction, and repeats it until it succeeds or `stop` ends the attempts.
+    /// Enqueues jobs in one transaction, and repeats it until it succeeds or `stop` ends the
+    /// attempts.
     async fn enqueue(
         &self,
         services: &Services,

@@ -21,20 +21,22 @@ pub struct SourceStatus {
     pub queue: String,
     /// Whether the switch `source.NAME` or `sources` is disabled.
     pub paused: bool,
-    /// Whether the source takes no messages, because its queue has `max_backlog` due jobs or `max_delayed` delayed ones.
+    /// Whether the source takes no messages, because its queue has `max_backlog` due jobs or
+    /// `max_delayed` delayed ones.
     pub queue_full: bool,
     /// Connection to the broker.
     pub connection: ConnectionState,
     /// Approximate number of messages in the broker; `null` without a connection.
     pub backlog: Option<u64>,
-    /// Estimated age of the oldest message that is not yet a job. Without timestamps in the messages or without a connection, it is
-    /// the time since the backlog was last empty.
+    /// Estimated age of the oldest message that is not yet a job. Without timestamps in the
+    /// messages or without a connection, it is the time since the backlog was last empty.
     pub lag_seconds: f64,
     /// Last error from the broker or the database, even if it has since been resolved.
     pub last_error: Option<LastError>,
 }
 
-/// A destination of events. A webhook in the configuration can send to a broker instead of an HTTP endpoint.
+/// A destination of events. A webhook in the configuration can send to a broker instead of an HTTP
+/// endpoint.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = Webhook)]
 pub struct WebhookStatus {
@@ -49,17 +51,21 @@ pub struct WebhookStatus {
     pub types: Vec<String>,
     /// Maximum number of concurrent requests; `null` for a broker.
     pub window: Option<u16>,
-    /// Credentials that created it; `null` for a webhook from the configuration, which the API cannot change.
+    /// Credentials that created it; `null` for a webhook from the configuration, which the API
+    /// cannot change.
     pub created_by: Option<String>,
-    /// Credentials that last changed it or rotated its secret; `null` for a webhook from the configuration.
+    /// Credentials that last changed it or rotated its secret; `null` for a webhook from the
+    /// configuration.
     pub updated_by: Option<String>,
     /// Credentials that chose its current URL; `null` for a webhook from the configuration.
     pub url_set_by: Option<String>,
-    /// Credentials that generated its current signing secret, and so have seen it; `null` for a webhook from the configuration.
+    /// Credentials that generated its current signing secret, and so have seen it; `null` for a
+    /// webhook from the configuration.
     pub secret_set_by: Option<String>,
     /// Whether the switch `webhook.NAME` or `webhooks` is disabled.
     pub paused: bool,
-    /// Whether the receiver has responded with `410 Gone`. Events then wait until the webhook is resumed or gets another URL.
+    /// Whether the receiver has responded with `410 Gone`. Events then wait until the webhook is
+    /// resumed or gets another URL.
     pub gone: bool,
     /// End of the pause that the receiver has asked for with `Retry-After`.
     #[schema(value_type = Option<String>, format = DateTime)]
@@ -70,7 +76,8 @@ pub struct WebhookStatus {
     pub backlog: u64,
     /// Age of the oldest of these events; `null` if they have left the change feed.
     pub lag_seconds: Option<f64>,
-    /// Number of undelivered events that were set aside because they kept failing, counted up to 10,000. They are not in `backlog`.
+    /// Number of undelivered events that were set aside because they kept failing, counted up to
+    /// 10,000. They are not in `backlog`.
     pub failed_events: u64,
     /// Last failure, even if it has since been resolved.
     pub last_error: Option<LastError>,
@@ -90,7 +97,8 @@ pub struct FailedEvent {
     /// Time at which it was set aside.
     #[schema(value_type = String, format = DateTime)]
     pub failed_at: Timestamp,
-    /// Time of the next attempt; `null` if the automatic retries have ended. Resume the webhook to send it again.
+    /// Time of the next attempt; `null` if the automatic retries have ended. Resume the webhook to
+    /// send it again.
     #[schema(value_type = Option<String>, format = DateTime)]
     pub retry_at: Option<Timestamp>,
 }
@@ -114,7 +122,8 @@ pub struct Attempt {
     pub duration_ms: u64,
     /// Reason why there was no response.
     pub error: Option<String>,
-    /// The first 500 characters of the response. Always `null` for a webhook from the configuration, or with custom headers.
+    /// The first 500 characters of the response. Always `null` for a webhook from the
+    /// configuration, or with custom headers.
     pub response: Option<String>,
 }
 

@@ -50,7 +50,8 @@ pub const MIGRATIONS: Migrations = migrations! {
 /// Duration of the lease, and so the longest pause after its holder has crashed.
 const LEASE: Duration = Duration::from_secs(6);
 const RENEW_INTERVAL: Duration = Duration::from_millis(1_500);
-/// Interval at which a changed cursor is saved. After a crash, the events since then are sent again.
+/// Interval at which a changed cursor is saved. After a crash, the events since then are sent
+/// again.
 const SAVE_INTERVAL: Duration = Duration::from_millis(250);
 const ACQUIRE_INTERVAL: Duration = Duration::from_millis(500);
 /// Number of changes that a status counts.
@@ -202,7 +203,8 @@ impl Webhook {
         self.row.save(fence, &last, Duration::ZERO).await.map(drop)
     }
 
-    /// Saves the state and renews the lease. Returns when the lease is lost, or just before it may expire.
+    /// Saves the state and renews the lease. Returns when the lease is lost, or just before it may
+    /// expire.
     async fn keep_lease(&self, fence: i64, state: &watch::Sender<State>, mut renewed_at: Duration) {
         let clock = self.clock();
         let mut changes = state.subscribe();
@@ -325,7 +327,8 @@ impl Webhook {
         }))
     }
 
-    /// Returns the number of events after a cursor, and the time of the oldest one; `None` if changes are missing.
+    /// Returns the number of events after a cursor, and the time of the oldest one; `None` if
+    /// changes are missing.
     async fn backlog(
         &self,
         store: &Store,
@@ -342,7 +345,8 @@ impl Webhook {
             };
             for entry in &page.entries {
                 let is_wanted = self.spec.types.of(&entry.change).is_some();
-                // These are so frequent that they would crowd out the events of a webhook that does not get them.
+                // These are so frequent that they would crowd out the events of a webhook that does
+                // not get them.
                 let is_frequent = matches!(&*entry.change.topic, QUANTITY_TOPIC | ORDER_TOPIC);
                 counted += usize::from(is_wanted || !is_frequent);
                 if is_wanted {
@@ -350,7 +354,8 @@ impl Webhook {
                     oldest.get_or_insert(entry.at);
                 }
             }
-            // After a full page of other types, an event can be as old as the last change that was read.
+            // After a full page of other types, an event can be as old as the last change that was
+            // read.
             unread = page.entries.get(COUNTED_CHANGES - 1).map(|entry| entry.at);
             if unread.is_none() || counted >= COUNTED_CHANGES {
                 break;
@@ -360,7 +365,8 @@ impl Webhook {
         Ok(Some((events, oldest.or(unread))))
     }
 
-    /// Updates the gauges. Every server reports the same values, so that they do not depend on the holder.
+    /// Updates the gauges. Every server reports the same values, so that they do not depend on the
+    /// holder.
     async fn observe(&self, services: &Services) {
         let labels = [("webhook", self.label.clone())];
         let is_paused = self.is_paused(services) || self.is_gone();
@@ -371,7 +377,8 @@ impl Webhook {
             Ok(Some(status)) => {
                 gauge!("stanchion_webhook_backlog", &labels).set(status.backlog as f64);
                 gauge!("stanchion_webhook_failed_events", &labels).set(status.failed_events as f64);
-                // Changes that have left the feed are at least as old as its retention, or were lost with the database.
+                // Changes that have left the feed are at least as old as its retention, or were
+                // lost with the database.
                 let retention = services.host.store.config().feed_retention;
                 lag.set(status.lag_seconds.unwrap_or(retention.as_secs_f64()));
             }

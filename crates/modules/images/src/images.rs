@@ -3,8 +3,8 @@
 //! An acknowledged image always becomes `ready` or `failed`, also after a crash:
 //!
 //! * The image and its job are written in one transaction, after the original was stored.
-//! * The worker that holds the lease of the job adds references to the renditions before it stores them. It publishes them in the
-//!   transaction that completes the job.
+//! * The worker that holds the lease of the job adds references to the renditions before it stores
+//!   them. It publishes them in the transaction that completes the job.
 //! * A periodic sweep marks images as `failed` if their job has ended without a result.
 
 mod check;
@@ -124,11 +124,13 @@ impl Images {
         }
     }
 
-    /// Checks the object store. Makes this database the owner of a new one, even if it deletes no files, because a copy of it could
-    /// otherwise claim the store and delete them. Call it at the start.
+    /// Checks the object store. Makes this database the owner of a new one, even if it deletes no
+    /// files, because a copy of it could otherwise claim the store and delete them. Call it at the
+    /// start.
     ///
     /// # Errors
-    /// [`ObjectsError::NotOwner`], [`ObjectsError::OtherStore`], and other errors of the object store and the database.
+    /// [`ObjectsError::NotOwner`], [`ObjectsError::OtherStore`], and other errors of the object
+    /// store and the database.
     pub async fn claim(&self) -> Result<(), ShopError> {
         match self.objects.claim().await {
             Err(ObjectsError::NotOwner { .. }) if !self.settings.collect => Ok(()),
@@ -136,12 +138,14 @@ impl Images {
         }
     }
 
-    /// Shows copies of the database that the owner of the object store is alive, forever. See [`Objects::heartbeat`].
+    /// Shows copies of the database that the owner of the object store is alive, forever. See
+    /// [`Objects::heartbeat`].
     pub async fn heartbeat(&self) {
         self.objects.heartbeat().await;
     }
 
-    /// Reads a rendition by its name. Originals are private, because their metadata can contain a location.
+    /// Reads a rendition by its name. Originals are private, because their metadata can contain a
+    /// location.
     ///
     /// # Errors
     /// [`ObjectsError::NotFound`], [`ObjectsError::Range`], other errors of the object store.

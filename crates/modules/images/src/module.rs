@@ -43,7 +43,8 @@ impl Images {
         })
     }
 
-    /// Starts the background tasks of every process that uses the object store: servers and separate workers.
+    /// Starts the background tasks of every process that uses the object store: servers and
+    /// separate workers.
     ///
     /// # Errors
     /// If `media.store` is not the store of the other servers. An unavailable store is no error.

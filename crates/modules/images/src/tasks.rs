@@ -10,8 +10,8 @@ use crate::Images;
 
 /// Interval at which the image store and the inbox are checked, and timeout for a check.
 const CHECK_INTERVAL: Duration = Duration::from_secs(15);
-/// Longest interval at which failed images are marked and unused objects are deleted. With a short grace period, the interval is a tenth
-/// of that period, so that objects do not outlive it by much.
+/// Longest interval at which failed images are marked and unused objects are deleted. With a short
+/// grace period, the interval is a tenth of that period, so that objects do not outlive it by much.
 const MAX_IMAGE_SWEEP_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Starts the tasks that only servers run.

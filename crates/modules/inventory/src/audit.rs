@@ -9,8 +9,8 @@ use stanchion_stock::{
 /// Number of SKUs or orders that are compared with the catalog at once.
 const PAGE: u32 = 100;
 
-/// Audits the ledger, and finds units without a variant, bundles that differ from their variant, uncounted orders of tracked
-/// variants, and unreadable products. Returns up to `limit` findings.
+/// Audits the ledger, and finds units without a variant, bundles that differ from their variant,
+/// uncounted orders of tracked variants, and unreadable products. Returns up to `limit` findings.
 pub async fn audit(
     catalog: &Catalog,
     stock: &Stock,
@@ -26,7 +26,8 @@ pub async fn audit(
         let variants = catalog.variants_by_sku(&skus, false).await?;
         for (row, found) in rows.iter().zip(variants) {
             let variant = found.map(|found| found.variant.fields);
-            // A variant that has changed since the first read has changed the row in the same transaction.
+            // A variant that has changed since the first read has changed the row in the same
+            // transaction.
             if let Some((breach, detail)) = mismatch(row, variant.as_ref())
                 && stock.row(&row.sku).await?.as_ref() == Some(row)
             {
@@ -64,7 +65,8 @@ pub async fn audit(
     Ok(findings)
 }
 
-/// Finds the orders that wait for a tracked variant without holding its units, which are therefore still on sale.
+/// Finds the orders that wait for a tracked variant without holding its units, which are therefore
+/// still on sale.
 async fn uncounted_orders(
     catalog: &Catalog,
     stock: &Stock,

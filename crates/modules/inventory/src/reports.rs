@@ -1,7 +1,7 @@
 //! What sells, what the stock is worth, and what to reorder.
 //!
-//! The reports join the catalog with the totals of [`SalesTotals`], so their time does not grow with the number of orders. Most of them
-//! read every variant, without locks.
+//! The reports join the catalog with the totals of [`SalesTotals`], so their time does not grow
+//! with the number of orders. Most of them read every variant, without locks.
 
 pub(crate) mod items;
 
@@ -42,7 +42,8 @@ const MAX_WAIT: Duration = Duration::from_secs(10);
 pub(crate) struct Reports {
     store: Store,
     pub(crate) totals: SalesTotals,
-    /// One for each statement that reads all variants, so that reports cannot take the connections that checkout needs.
+    /// One for each statement that reads all variants, so that reports cannot take the connections
+    /// that checkout needs.
     turns: Arc<Semaphore>,
 }
 
@@ -60,7 +61,8 @@ pub(crate) struct Part {
 pub(crate) struct Position {
     place: i64,
     sku: String,
-    /// The time of the first page. Rates change with the time, which would reorder the items between two pages.
+    /// The time of the first page. Rates change with the time, which would reorder the items
+    /// between two pages.
     pub now: Timestamp,
 }
 
@@ -98,7 +100,8 @@ impl Reports {
         }
     }
 
-    /// Returns each day from `first` to `last`, for the shop or for a product and whether its inactive variants count.
+    /// Returns each day from `first` to `last`, for the shop or for a product and whether its
+    /// inactive variants count.
     pub(crate) async fn sales(
         &self,
         (first, last): (Day, Day),
@@ -211,7 +214,8 @@ impl Reports {
         })
     }
 
-    /// The database goes on with a statement whose client has gone, so the statement keeps the turn in a task of its own.
+    /// The database goes on with a statement whose client has gone, so the statement keeps the turn
+    /// in a task of its own.
     async fn read_in_turn<T: Send + 'static>(
         &self,
         query: Query,
@@ -232,7 +236,8 @@ impl Reports {
 }
 
 impl Part {
-    /// Starts a query with the parameters of `skus.sql` and `page.sql`. It reads one more item, to see whether this is the last page.
+    /// Starts a query with the parameters of `skus.sql` and `page.sql`. It reads one more item, to
+    /// see whether this is the last page.
     fn query(&self, name: &'static str, sql: &'static str) -> Query {
         Query::new(name, sql)
             .bind(self.has_inactive)
@@ -258,7 +263,8 @@ mod tests {
         }
         for sql in [SHOP_SALES, PRODUCT_SALES, BEST_SELLERS, UNSOLD, REORDER] {
             let plan = file.plan(for_sqlite(sql));
-            // These two are intermediate results, for which an automatic index is SQLite's hash join.
+            // These two are intermediate results, for which an automatic index is SQLite's hash
+            // join.
             let builds_index_of_table = plan.lines().any(|step| {
                 step.contains("AUTOMATIC")
                     && !step.starts_with("SEARCH components ")

@@ -134,7 +134,8 @@ fn of_stock_settings() -> Vec<Route<Arc<Inventory>>> {
     ]
 }
 
-/// A report that reads all variants is bulk work, so that its time does not lower the limit of ordinary lists.
+/// A report that reads all variants is bulk work, so that its time does not lower the limit of
+/// ordinary lists.
 fn of_reports() -> Vec<Route<Arc<Inventory>>> {
     use reports::{sales, settings, stock};
     const READ: Access = Key(StockRead);

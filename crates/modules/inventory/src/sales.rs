@@ -24,13 +24,15 @@ pub(crate) use replays::Wanted;
 pub const IMPORT_REASON: &str = "import";
 /// Interval at which counts look whether another client still locks their variants.
 const LOCK_POLL: Duration = Duration::from_millis(20);
-/// Time for which a request applies a new default threshold, before it leaves the rest to the background task.
+/// Time for which a request applies a new default threshold, before it leaves the rest to the
+/// background task.
 const APPLY_TIME: Duration = Duration::from_secs(1);
 
 /// Changes of stock and reservations. Cheap to clone.
 ///
-/// Every change fails with [`ShopError::SwitchedOff`] while the switch `read-only` is enabled. The status of a variant is cached for at
-/// most 500 ms: one that was disabled or archived can be sold for this time.
+/// Every change fails with [`ShopError::SwitchedOff`] while the switch `read-only` is enabled. The
+/// status of a variant is cached for at most 500 ms: one that was disabled or archived can be sold
+/// for this time.
 #[derive(Clone, Debug)]
 pub struct Sales {
     shop: Shop,
@@ -58,7 +60,8 @@ impl Sales {
         }
     }
 
-    /// Returns the same service for a request whose [lookup](Sales::look_up) has read its reservation.
+    /// Returns the same service for a request whose [lookup](Sales::look_up) has read its
+    /// reservation.
     pub(crate) fn with_seen(&self, seen: Option<Reservation>) -> Self {
         let mut sales = self.clone();
         if let Some(seen) = seen {
@@ -81,7 +84,8 @@ impl Sales {
         DefaultThreshold::new(&self.shop.host().store, &self.stock)
     }
 
-    /// Sets the default low-stock threshold and, unless it is `None`, the default safety stock. Starts to apply them.
+    /// Sets the default low-stock threshold and, unless it is `None`, the default safety stock.
+    /// Starts to apply them.
     pub async fn set_default_threshold(
         &self,
         low_stock: i64,
@@ -108,8 +112,8 @@ impl Sales {
         Ok(self.shop.locations().delete(code).await?)
     }
 
-    /// Changes the number of units on hand of an existing variant. The variant is locked, so that it cannot be deleted or get another
-    /// SKU at the same time.
+    /// Changes the number of units on hand of an existing variant. The variant is locked, so that
+    /// it cannot be deleted or get another SKU at the same time.
     ///
     /// # Errors
     /// [`ShopError::UnknownSkus`], errors of the stock.
@@ -197,7 +201,8 @@ impl Sales {
         Ok(self.stock.reserve(reserve, None).await?)
     }
 
-    /// Changes the lines, the locations or the lifetime of a reservation. Only new and increased lines need a variant that is for sale.
+    /// Changes the lines, the locations or the lifetime of a reservation. Only new and increased
+    /// lines need a variant that is for sale.
     ///
     /// # Errors
     /// [`ShopError::Unserved`], errors of the stock.
@@ -216,20 +221,24 @@ impl Sales {
         Ok(self.stock.amend(id, amend, None).await?)
     }
 
-    /// Sets the units on hand of up to [`COUNT_CHUNK`](stanchion_stock::COUNT_CHUNK) SKUs in one transaction, in which their variants
-    /// are locked as for [`Sales::adjust`]. Returns the result of each count; `None` if no variant has its SKU.
+    /// Sets the units on hand of up to [`COUNT_CHUNK`](stanchion_stock::COUNT_CHUNK) SKUs in one
+    /// transaction, in which their variants are locked as for [`Sales::adjust`]. Returns the result
+    /// of each count; `None` if no variant has its SKU.
     ///
-    /// It never waits for a variant while it holds others, so it cannot deadlock with an import. The counts of variants that another
-    /// client has locked follow in further transactions, until the deadline of the stock.
+    /// It never waits for a variant while it holds others, so it cannot deadlock with an import.
+    /// The counts of variants that another client has locked follow in further transactions, until
+    /// the deadline of the stock.
     ///
     /// # Errors
-    /// Errors of the database; a part of the counts may be stored. An unknown commit is not repeated, because that could undo a shipment.
+    /// Errors of the database; a part of the counts may be stored. An unknown commit is not
+    /// repeated, because that could undo a shipment.
     pub async fn count(&self, counts: &[Count]) -> Result<Vec<Option<Counted>>, ShopError> {
         let begin = || self.shop.begin_with_reads().err_into();
         self.count_with(counts, "count", begin).await
     }
 
-    /// Like [`Sales::count`] for an import, which waits longer for the database. Repeating the whole call could undo a shipment.
+    /// Like [`Sales::count`] for an import, which waits longer for the database. Repeating the
+    /// whole call could undo a shipment.
     pub async fn count_in_bulk(&self, counts: &[Count]) -> Result<Vec<Option<Counted>>, ShopError> {
         self.count_with(counts, IMPORT_REASON, || self.shop.begin_bulk())
             .await
@@ -263,7 +272,8 @@ impl Sales {
         }
     }
 
-    /// Sets the result of each count. Those whose variant another client has locked remain in `open`.
+    /// Sets the result of each count. Those whose variant another client has locked remain in
+    /// `open`.
     async fn try_count(
         &self,
         mut tx: Tx,
@@ -325,8 +335,9 @@ impl Sales {
         self.sell(attempt, None, fulfill.key.as_ref()).await
     }
 
-    /// Makes an attempt that accepts no expired cart, so that the usual payment reads no variant. If the cart has expired, a second attempt
-    /// follows once its `paid` lines, or all of them, are known to be still for sale.
+    /// Makes an attempt that accepts no expired cart, so that the usual payment reads no variant.
+    /// If the cart has expired, a second attempt follows once its `paid` lines, or all of them, are
+    /// known to be still for sale.
     async fn sell<F: Future<Output = Result<Reservation, StockError>>>(
         &self,
         attempt: impl Fn(bool) -> F,
@@ -384,8 +395,8 @@ impl Sales {
         Ok(self.stock.release(id, release, None).await?)
     }
 
-    /// Returns whether the stock has an outcome for an idempotency key. A retry gets it even if the variant was disabled or
-    /// deleted after the first request.
+    /// Returns whether the stock has an outcome for an idempotency key. A retry gets it even if the
+    /// variant was disabled or deleted after the first request.
     async fn is_retry(&self, key: Option<&IdempotencyKey>) -> Result<bool, StockError> {
         match key {
             Some(key) => self.stock.has_outcome(key).await,
@@ -393,8 +404,9 @@ impl Sales {
         }
     }
 
-    /// Checks that all lines are for sale, except those that the reservation `id` has already with at least their quantity.
-    /// The error also names the lines with too few units, so that a customer is refused only once.
+    /// Checks that all lines are for sale, except those that the reservation `id` has already with
+    /// at least their quantity. The error also names the lines with too few units, so that a
+    /// customer is refused only once.
     async fn check_for_sale(
         &self,
         lines: &Lines,

@@ -1,7 +1,8 @@
 //! Searching and sorting the stock of all variants.
 //!
-//! No index contains a quantity, because every sale would have to update it. So a query that sorts, or whose filter few SKUs pass, reads
-//! all stock rows and narrow indexes of the variants and products. It takes no locks, and keeps only one page in memory.
+//! No index contains a quantity, because every sale would have to update it. So a query that sorts,
+//! or whose filter few SKUs pass, reads all stock rows and narrow indexes of the variants and
+//! products. It takes no locks, and keeps only one page in memory.
 
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::limits::MAX_VARIANTS;
@@ -23,8 +24,9 @@ macro_rules! statement {
 const BY_SKU: &str = statement!("WHERE sku > $12 ORDER BY sku LIMIT $10");
 const SORTED: &str =
     statement!("WHERE (number, name, sku) > ($13, $14, $12) ORDER BY number, name, sku LIMIT $10");
-/// No index has the positions of the variants, so only those near the page are looked up. The subquery has room for two more products of
-/// the largest size: the one at which the previous page has ended, and the one that its limit cuts off.
+/// No index has the positions of the variants, so only those near the page are looked up. The
+/// subquery has room for two more products of the largest size: the one at which the previous page
+/// has ended, and the one that its limit cuts off.
 const BY_PRODUCT: &str = concat!(
     "SELECT m.sku, m.product_id, m.level, v.position AS number, m.name FROM (\n",
     statement!("WHERE (name, product_id) >= ($14, $15) ORDER BY name, product_id LIMIT $10 + $16"),
@@ -40,7 +42,8 @@ const BY_CODE: &str = statement!(
     ) AND (number, name, sku) > ($13, $14, $12) ORDER BY number, name, sku LIMIT $10"
 );
 
-/// Number of `LIKE` patterns in the statement. Further words share the last one, so they must be in the right order.
+/// Number of `LIKE` patterns in the statement. Further words share the last one, so they must be in
+/// the right order.
 const PATTERNS: usize = 4;
 /// The values of `level` in the statement.
 const LEVELS: [Availability; 4] = [
@@ -95,7 +98,8 @@ pub(crate) struct Position {
 }
 
 impl StockQuery {
-    /// Finds up to `limit` SKUs after a position, each with its availability, which is valid only for a `location`.
+    /// Finds up to `limit` SKUs after a position, each with its availability, which is valid only
+    /// for a `location`.
     pub(crate) async fn read(
         &self,
         store: &Store,
@@ -147,7 +151,8 @@ impl StockQuery {
                 .fold(query.bind(code.clone()), Query::bind);
         }
         let mut found = query.read(store, entry).await?;
-        // A SKU that is not UTF-8 can sort after its own replacement, and would then start every further page.
+        // A SKU that is not UTF-8 can sort after its own replacement, and would then start every
+        // further page.
         found.retain(|(position, _)| position.sku != after.sku);
         found.truncate(limit as usize);
         Ok(found)
@@ -260,7 +265,8 @@ mod tests {
             by_code.contains("variants_by_barcode") && !by_code.contains("Seq Scan"),
             "{by_code}"
         );
-        // The parameters of the product and of the spare rows have other types than those of a code.
+        // The parameters of the product and of the spare rows have other types than those of a
+        // code.
         let by_product = BY_PRODUCT
             .replace("$15", "'00000000-0000-0000-0000-000000000000'::uuid")
             .replace("$16", "4096");

@@ -36,7 +36,8 @@ pub struct JobsApi {
 }
 
 impl JobsApi {
-    /// Opens the job queue. `link_trace` continues the trace of a request in each attempt of its job.
+    /// Opens the job queue. `link_trace` continues the trace of a request in each attempt of its
+    /// job.
     pub fn new(
         host: &Host,
         settings: &JobsSection,
@@ -76,7 +77,8 @@ impl JobsApi {
         &self.settings
     }
 
-    /// Finds a job that the caller may see. Those of other queues or producers look as if they did not exist.
+    /// Finds a job that the caller may see. Those of other queues or producers look as if they did
+    /// not exist.
     pub(crate) async fn job_of(&self, caller: &Caller, id: JobId) -> Result<JobRow, Problem> {
         let row = self.jobs.get(id).await.map_err(to_problem)?;
         let is_own = only_producer(caller).is_none_or(|own| Some(own) == row.producer);
@@ -98,7 +100,8 @@ pub(crate) fn only_queues(caller: &Caller) -> Option<Vec<QueueName>> {
     Some(names.filter_map(|name| name.parse().ok()).collect())
 }
 
-/// Returns the producer whose jobs and schedules the caller may see; `None` for an administrator, who sees all.
+/// Returns the producer whose jobs and schedules the caller may see; `None` for an administrator,
+/// who sees all.
 pub(crate) fn only_producer(caller: &Caller) -> Option<String> {
     (!caller.scopes.allows(Scope::JobsAdmin)).then(|| caller.key())
 }

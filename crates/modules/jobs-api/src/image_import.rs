@@ -1,4 +1,5 @@
-//! The contract of `image.import`, the one job of the server that callers and sources may enqueue. The module `images` runs it.
+//! The contract of `image.import`, the one job of the server that callers and sources may enqueue.
+//! The module `images` runs it.
 
 use std::time::Duration;
 
@@ -13,7 +14,8 @@ pub const RENDER_WEIGHT: Weight = Weight {
     memory_bytes: 450_000_000,
 };
 
-/// Job that checks a file like an upload, renders it and adds it to a product. A second run finds the same image and changes nothing.
+/// Job that checks a file like an upload, renders it and adds it to a product. A second run finds
+/// the same image and changes nothing.
 #[derive(Clone, Copy, Debug)]
 pub struct ImportImage;
 
@@ -21,7 +23,8 @@ pub struct ImportImage;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ImportArgs {
-    /// SKU of a variant. The image is added to its product, and is linked to the variant if the product has several.
+    /// SKU of a variant. The image is added to its product, and is linked to the variant if the
+    /// product has several.
     pub sku: String,
     /// Location of the file.
     #[serde(flatten, deserialize_with = "key_or_url")]
@@ -29,7 +32,8 @@ pub struct ImportArgs {
     /// Alternative text of the image.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub alt: Option<String>,
-    /// Position of the image; by default a file of the inbox is sorted by its name, and a download follows the other images.
+    /// Position of the image; by default a file of the inbox is sorted by its name, and a download
+    /// follows the other images.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub position: Option<i64>,
 }
@@ -70,7 +74,8 @@ impl Job for ImportImage {
         }
     }
 
-    /// The job renders its image, so a worker claims only as many as it can render. The others stay in the backlog.
+    /// The job renders its image, so a worker claims only as many as it can render. The others stay
+    /// in the backlog.
     fn weight() -> Weight {
         RENDER_WEIGHT
     }
@@ -101,7 +106,8 @@ const ENDINGS: [&str; 9] = [
 /// Marks of the losing side of a conflict, from Dropbox and Nextcloud, and from Syncthing.
 const CONFLICTS: [&str; 2] = ["conflicted copy", ".sync-conflict-"];
 
-/// Returns whether an object key belongs to a file that a desktop or a sync tool leaves behind, such as `.DS_Store`.
+/// Returns whether an object key belongs to a file that a desktop or a sync tool leaves behind,
+/// such as `.DS_Store`.
 pub fn is_ignored(key: &str) -> bool {
     let key = key.to_lowercase();
     let (directories, name) = key.rsplit_once('/').unwrap_or(("", &key));

@@ -1,4 +1,5 @@
-//! Jobs that come from outside, over HTTP or from a broker, and the kinds and queues that belong to the server itself.
+//! Jobs that come from outside, over HTTP or from a broker, and the kinds and queues that belong to
+//! the server itself.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,7 +32,8 @@ struct PublicKind {
 }
 
 impl OwnKind {
-    /// Declares a kind that only the server enqueues. A caller could otherwise have any event signed, for example.
+    /// Declares a kind that only the server enqueues. A caller could otherwise have any event
+    /// signed, for example.
     pub fn internal<J: Job>() -> Self {
         Self {
             name: J::KIND,
@@ -41,7 +43,8 @@ impl OwnKind {
         }
     }
 
-    /// Declares a kind that sources may enqueue, and callers that have this scope in addition to `jobs:enqueue`.
+    /// Declares a kind that sources may enqueue, and callers that have this scope in addition to
+    /// `jobs:enqueue`.
     pub fn public<J: Job>(scope: Scope) -> Self {
         let public = PublicKind {
             scope,
@@ -58,7 +61,8 @@ impl OwnKind {
         }
     }
 
-    /// Pauses the queue while a switch such as `read-only` is enabled, so that its jobs do not use up their attempts.
+    /// Pauses the queue while a switch such as `read-only` is enabled, so that its jobs do not use
+    /// up their attempts.
     #[must_use]
     pub fn stopped_by(mut self, switch: Switch) -> Self {
         self.stopped_by = Some(switch);
@@ -93,7 +97,8 @@ impl OwnKinds {
         }
     }
 
-    /// Checks that a caller may choose the arguments of a job: by enqueuing it, or by editing its dead letter.
+    /// Checks that a caller may choose the arguments of a job: by enqueuing it, or by editing its
+    /// dead letter.
     pub(crate) fn check_author(&self, scopes: &ScopeSet, kind: &Kind) -> Result<(), Refusal> {
         let Some(own) = self.find(kind) else {
             return Ok(());
@@ -222,7 +227,8 @@ pub struct PolicyInput {
     /// Maximum number of failed attempts. The last one makes the job a dead letter.
     #[schema(minimum = 1, maximum = 1000)]
     max_attempts: Option<u16>,
-    /// Maximum number of consecutive leases that may expire while the worker holds no other lease. One more makes the job a dead letter.
+    /// Maximum number of consecutive leases that may expire while the worker holds no other lease.
+    /// One more makes the job a dead letter.
     #[schema(minimum = 1, maximum = 1000)]
     max_lost_leases: Option<u16>,
     /// Timeout of an attempt.

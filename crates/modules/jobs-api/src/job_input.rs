@@ -24,7 +24,8 @@ pub(crate) struct JobInput {
     /// Name of the queue.
     #[schema(pattern = "^[a-z][a-z0-9._-]{0,63}$", example = "mail")]
     pub(crate) queue: String,
-    /// Arguments for the worker: any JSON value of at most 64 KiB. Put larger data into an object store, and send its key.
+    /// Arguments for the worker: any JSON value of at most 64 KiB. Put larger data into an object
+    /// store, and send its key.
     #[serde(default)]
     #[schema(value_type = serde_json::Value)]
     args: Box<RawValue>,
@@ -51,7 +52,8 @@ pub(crate) struct JobInput {
     policy: PolicyInput,
 }
 
-/// Unique key. While a job is in scope, a second job with the same queue, kind and key is not enqueued.
+/// Unique key. While a job is in scope, a second job with the same queue, kind and key is not
+/// enqueued.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct UniqueInput {
@@ -65,14 +67,17 @@ pub(crate) struct UniqueInput {
 
 /// Limit for the jobs with one key that run at the same time in a queue, across all workers.
 ///
-/// Jobs get a slot in the order in which they become due, and keep it until they are completed, dead or cancelled.
+/// Jobs get a slot in the order in which they become due, and keep it until they are completed,
+/// dead or cancelled.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ConcurrencyInput {
-    /// Key of at most 255 bytes, without control characters. It applies to all kinds of jobs in the queue.
+    /// Key of at most 255 bytes, without control characters. It applies to all kinds of jobs in the
+    /// queue.
     #[schema(min_length = 1, max_length = 255, example = "order-7")]
     key: String,
-    /// Number of jobs with this key that may run at once; default 1. If the jobs of a key disagree, the oldest one counts.
+    /// Number of jobs with this key that may run at once; default 1. If the jobs of a key disagree,
+    /// the oldest one counts.
     #[serde(default)]
     #[schema(minimum = 1, maximum = 1000)]
     max: Option<u32>,

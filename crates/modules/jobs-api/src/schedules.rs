@@ -1,4 +1,5 @@
-//! Recurring jobs from the configuration and from the database. Every server checks all of them, and one enqueues each tick.
+//! Recurring jobs from the configuration and from the database. Every server checks all of them,
+//! and one enqueues each tick.
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -51,7 +52,8 @@ impl ScheduleDefinition {
     }
 }
 
-/// A definition without its defaults. The job's fields stay text, so that large numbers in its arguments are not rounded.
+/// A definition without its defaults. The job's fields stay text, so that large numbers in its
+/// arguments are not rounded.
 #[derive(Deserialize, Serialize)]
 struct WrittenFields {
     cron: String,
@@ -60,7 +62,8 @@ struct WrittenFields {
     job: BTreeMap<String, Box<RawValue>>,
 }
 
-/// Completes a definition with the fields that only the stored one has. An unreadable one is replaced.
+/// Completes a definition with the fields that only the stored one has. An unreadable one is
+/// replaced.
 pub(crate) fn keep_omitted(sent: &str, stored: Option<&str>) -> Result<String, Problem> {
     let _valid: ScheduleDefinition = json::parse(sent.as_bytes())?;
     let mut merged: WrittenFields = json::parse(sent.as_bytes())?;
@@ -156,7 +159,8 @@ impl Schedules {
         self.configured.iter().any(|row| row.name == name)
     }
 
-    /// Lists the schedules that callers have created. The configuration overrides those with the same name.
+    /// Lists the schedules that callers have created. The configuration overrides those with the
+    /// same name.
     pub(crate) async fn stored(&self) -> Result<Vec<ScheduleRow>, StoreError> {
         let mut rows = self.jobs.job_store().schedules().await?;
         rows.retain(|row| !self.is_configured(&row.name));
@@ -179,7 +183,8 @@ impl Schedules {
 
     /// Returns the time until the next minute. The error of one schedule does not stop the others.
     async fn run_once(&self, configured: &mut [Schedule]) -> Result<Duration, StoreError> {
-        // The time is read first. A schedule that changes afterwards starts later, so its old definition cannot fire.
+        // The time is read first. A schedule that changes afterwards starts later, so its old
+        // definition cannot fire.
         let now = self.jobs.job_store().now().await?;
         let mut stored = self.parsed(self.stored().await?);
         let mut result = Ok(());
@@ -193,7 +198,8 @@ impl Schedules {
         Ok(Duration::from_micros(left))
     }
 
-    /// Applies the current rules for jobs from outside. The scopes were checked when a schedule was stored.
+    /// Applies the current rules for jobs from outside. The scopes were checked when a schedule was
+    /// stored.
     fn parsed(&self, rows: Vec<ScheduleRow>) -> Vec<Schedule> {
         let parsed = rows.into_iter().filter_map(|row| {
             let schedule = row.name.clone();

@@ -18,36 +18,42 @@ const MIN_SMOOTHING: Duration = Duration::from_secs(1);
 stanchion_kernel::section! {
     /// `[jobs]`: the job queue, its workers and the autoscaler.
     [jobs] JobsSection {
-        /// Duration of a job's lease. The jobs of a dead worker are retried at most 2 seconds after their leases expire.
+        /// Duration of a job's lease. The jobs of a dead worker are retried at most 2 seconds after
+        /// their leases expire.
         lease_ms: u64 = millis(worker().lease), Integer(1_000..=600_000);
-        /// Interval at which an idle worker, or one of a queue's waiting claims, looks for jobs when no notification arrives. A delayed
-        /// job, or one from the SQL function, starts at most this late.
+        /// Interval at which an idle worker, or one of a queue's waiting claims, looks for jobs
+        /// when no notification arrives. A delayed job, or one from the SQL function, starts at
+        /// most this late.
         poll_ms: u64 = millis(worker().poll), Integer(10..=10_000);
         /// Maximum number of concurrent jobs of a worker.
         concurrency: usize = worker().concurrency, Integer(1..=10_000);
-        /// CPU time for the concurrent jobs of a worker, in thousandths of a core. A job that needs more runs alone.
+        /// CPU time for the concurrent jobs of a worker, in thousandths of a core. A job that needs
+        /// more runs alone.
         cpu_millis: u32 = worker().capacity.cpu_millis, Integer(1..=1_000_000);
         /// Memory for the concurrent jobs of a worker, in MiB. A job that needs more runs alone.
         memory_mb: u64 = worker().capacity.memory_bytes >> 20, Integer(1..=1_048_576);
-        /// Time for running jobs to finish when a worker stops. Jobs that are still running then are released.
+        /// Time for running jobs to finish when a worker stops. Jobs that are still running then
+        /// are released.
         grace_ms: u64 = millis(worker().grace), Integer(0..=600_000);
         /// How long completed and cancelled jobs are kept.
         retention_seconds: u64 = Retention::default().done.as_secs(), Integer(60..=31_536_000);
         /// How long dead letters are kept.
         dead_retention_seconds: u64 = Retention::default().dead.as_secs(), Integer(60..=31_536_000);
-        /// Maximum waiting time of a claim over HTTP. It is limited to three quarters of `server.request_timeout_ms`.
+        /// Maximum waiting time of a claim over HTTP. It is limited to three quarters of
+        /// `server.request_timeout_ms`.
         claim_wait_ms: u64 = millis(RemoteConfig::default().longest_wait), Integer(0..=60_000);
-        /// Maximum number of waiting claims over HTTP. Further claims get 503 with `Retry-After`. A single API key can use at most three
-        /// quarters of the slots that other keys leave free.
+        /// Maximum number of waiting claims over HTTP. Further claims get 503 with `Retry-After`. A
+        /// single API key can use at most three quarters of the slots that other keys leave free.
         max_waiting: usize = 256, Integer(1..=100_000);
-        /// Whether `stanchion serve` runs jobs too. If not, it still retries the jobs of dead workers, deletes old jobs and
-        /// collects metrics.
+        /// Whether `stanchion serve` runs jobs too. If not, it still retries the jobs of dead
+        /// workers, deletes old jobs and collects metrics.
         embedded_worker: bool = true, Boolean;
         /// Recurring jobs, with the fields of `PUT /v1/schedules/{name}`.
         schedules: Vec<ScheduleEntry> = Vec::new(), Tables("`name`, `cron` and `job`");
         /// Autoscaler: number of concurrent jobs of a worker process.
         slots: u32 = Rules::default().slots, Integer(1..=10_000);
-        /// Autoscaler: target time for working off a backlog. Below a minute, the autoscaler also reacts sooner to a change of the load.
+        /// Autoscaler: target time for working off a backlog. Below a minute, the autoscaler also
+        /// reacts sooner to a change of the load.
         drain_seconds: u64 = Rules::default().drain.as_secs(), Integer(1..=86_400);
         /// Autoscaler: time of lower load after which workers are stopped.
         scale_down_delay_seconds: u64 = Rules::default().scale_down_after.as_secs(), Integer(0..=86_400);
@@ -68,7 +74,8 @@ fn worker() -> WorkerConfig {
 }
 
 impl JobsSection {
-    /// Returns the settings of a supervisor that runs this number of worker processes for these queues.
+    /// Returns the settings of a supervisor that runs this number of worker processes for these
+    /// queues.
     pub fn fleet_config(
         &self,
         workers: RangeInclusive<u32>,

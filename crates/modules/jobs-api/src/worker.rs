@@ -12,7 +12,8 @@ use crate::api::{JobsApi, paused_queues};
 /// Delay before a failed worker restarts.
 const RESTART_DELAY: Duration = Duration::from_secs(1);
 
-/// Handlers and their queues. A worker parks jobs of an unknown kind, so declare each kind as an [`OwnKind`](crate::OwnKind).
+/// Handlers and their queues. A worker parks jobs of an unknown kind, so declare each kind as an
+/// [`OwnKind`](crate::OwnKind).
 #[derive(Clone)]
 pub struct Work {
     /// One handler for each kind.
@@ -24,14 +25,17 @@ pub struct Work {
 /// Tasks of a worker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Duty {
-    /// Runs jobs. It leaves the leases of workers over HTTP to servers, because it cannot notice their outage.
+    /// Runs jobs. It leaves the leases of workers over HTTP to servers, because it cannot notice
+    /// their outage.
     Work,
-    /// Runs jobs, and maintains the queue for all workers: retries the jobs of dead workers, deletes old jobs and collects metrics.
+    /// Runs jobs, and maintains the queue for all workers: retries the jobs of dead workers,
+    /// deletes old jobs and collects metrics.
     WorkAndMaintenance,
 }
 
 impl JobsApi {
-    /// Starts the worker of a server. It maintains the queue even without `jobs.embedded_worker`, because remote workers cannot do so.
+    /// Starts the worker of a server. It maintains the queue even without `jobs.embedded_worker`,
+    /// because remote workers cannot do so.
     pub fn start_embedded_worker(&self, mut work: Work) -> anyhow::Result<()> {
         if !self.settings.embedded_worker {
             work.handlers = Handlers::new();
@@ -91,7 +95,8 @@ impl JobsApi {
         )))
     }
 
-    /// Returns a unique name for a worker of this process. The process id is not enough, because it is 1 in every container.
+    /// Returns a unique name for a worker of this process. The process id is not enough, because it
+    /// is 1 in every container.
     pub fn worker_name(&self, role: &str) -> String {
         let unique = u32::from_le_bytes(self.host.entropy.bytes());
         format!("{role}-{}-{unique:08x}", std::process::id())

@@ -16,7 +16,8 @@ use tokio::sync::Mutex;
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
 /// Measurements and averages that were not requested for this time are dropped.
 const FORGET_AFTER: Duration = Duration::from_mins(10);
-/// Maximum number of different targets. A new one replaces the one that was not requested for the longest time.
+/// Maximum number of different targets. A new one replaces the one that was not requested for the
+/// longest time.
 const MAX_TARGETS: usize = 256;
 
 /// Settings that the number of workers depends on.
@@ -192,7 +193,8 @@ mod tests {
         };
         let mut averages = Averages::new(loads(1));
         for second in 2..100 {
-            // Three jobs per second, of about 2 s each. The other queue needs its 20 workers as before.
+            // Three jobs per second, of about 2 s each. The other queue needs its 20 workers as
+            // before.
             let erp = averages.concurrent_jobs(target(Some("erp")));
             assert!((5.0..=6.0).contains(&erp), "{erp}");
             let all = averages.concurrent_jobs(target(None));

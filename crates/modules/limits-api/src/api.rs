@@ -27,10 +27,12 @@ pub struct LimitsApi {
 }
 
 impl LimitsApi {
-    /// Opens the shared buckets, joins them with the [`local`](buckets::local) ones, and loads all limits.
+    /// Opens the shared buckets, joins them with the [`local`](buckets::local) ones, and loads all
+    /// limits.
     ///
     /// # Errors
-    /// If the settings cannot be used, and errors of the database. An unreachable Redis is no error.
+    /// If the settings cannot be used, and errors of the database. An unreachable Redis is no
+    /// error.
     pub async fn open(
         host: &Host,
         section: &LimiterSection,
@@ -67,7 +69,8 @@ impl LimitsApi {
         })
     }
 
-    /// Whether a limit is meant for routes instead of checks. Other servers may apply it even if `limiter.enabled` is false here.
+    /// Whether a limit is meant for routes instead of checks. Other servers may apply it even if
+    /// `limiter.enabled` is false here.
     pub(crate) fn protects_routes(&self, name: &LimitName) -> bool {
         let mut configured = self.section.limits.iter();
         configured.any(|entry| entry.is_in_front() && entry.name == name.as_str())

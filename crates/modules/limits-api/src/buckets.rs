@@ -37,7 +37,8 @@ pub fn local(section: &LimiterSection, clock: &Clock) -> Arc<dyn Backend> {
 /// Opens the shared buckets and joins them with the `local` ones.
 ///
 /// # Errors
-/// [`LimiterError::Config`] when the configuration cannot be used. An unreachable Redis does not cause an error.
+/// [`LimiterError::Config`] when the configuration cannot be used. An unreachable Redis does not
+/// cause an error.
 pub(crate) async fn open(
     host: &Host,
     section: &LimiterSection,
@@ -111,7 +112,8 @@ pub(crate) struct SharedBuckets {
 }
 
 impl SharedBuckets {
-    /// Renews the registration of this server, returns ending leases and deletes rows of full buckets. Never returns.
+    /// Renews the registration of this server, returns ending leases and deletes rows of full
+    /// buckets. Never returns.
     ///
     /// None of these waits for the others, because the registration and the leases expire.
     pub(crate) async fn maintain(self) {
@@ -162,7 +164,8 @@ impl SharedBuckets {
         }
     }
 
-    /// Returns all leases, so that other servers can use the tokens immediately, and ends the registration.
+    /// Returns all leases, so that other servers can use the tokens immediately, and ends the
+    /// registration.
     pub(crate) async fn end(&self) {
         let end = async {
             let returned = match &self.leased {
@@ -202,7 +205,8 @@ pub async fn redis(
     Redis::connect(config, clock.clone(), entropy).await
 }
 
-/// Connects to Redis and starts its epochs, so that they are older than the new limits of the configuration.
+/// Connects to Redis and starts its epochs, so that they are older than the new limits of the
+/// configuration.
 async fn started_redis(host: &Host, section: &LimiterSection) -> Result<Redis, LimiterError> {
     let redis = redis(section, &host.clock, &host.entropy).await?;
     if let Ok(start) = redis.probe().await

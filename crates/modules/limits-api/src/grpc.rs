@@ -65,10 +65,11 @@ pub struct RateLimitConfig {
     pub max_message_bytes: usize,
     /// Maximum number of descriptors in a request. A request with more gets `OVER_LIMIT`.
     pub max_descriptors: usize,
-    /// Maximum number of concurrent rate limit requests, at least 1. Excess requests fail with `RESOURCE_EXHAUSTED`.
-    pub max_in_flight: usize,
-    /// Maximum number of concurrent health and reflection streams, at least 1. Excess calls fail with
+    /// Maximum number of concurrent rate limit requests, at least 1. Excess requests fail with
     /// `RESOURCE_EXHAUSTED`.
+    pub max_in_flight: usize,
+    /// Maximum number of concurrent health and reflection streams, at least 1. Excess calls fail
+    /// with `RESOURCE_EXHAUSTED`.
     pub max_watchers: usize,
     /// Timeout of a call in milliseconds. It fails with `DEADLINE_EXCEEDED`.
     pub timeout_ms: u64,
@@ -93,10 +94,11 @@ impl Default for RateLimitConfig {
 /// * Descriptors without a matching rule are not limited.
 /// * A cost above the burst returns `OVER_LIMIT` and takes no tokens.
 /// * The cost of a postpaid rule is always taken, also above the burst.
-/// * A request beyond a bound returns `OVER_LIMIT`, because a proxy may forward a request after an error.
+/// * A request beyond a bound returns `OVER_LIMIT`, because a proxy may forward a request after an
+///   error.
 /// * The `limit` field of a descriptor is ignored. Only the limits of this server apply.
-/// * If the backend of the buckets is unavailable, the call fails with `UNAVAILABLE`. The `failure_mode_deny` setting of the
-///   proxy then decides about the request.
+/// * If the backend of the buckets is unavailable, the call fails with `UNAVAILABLE`. The
+///   `failure_mode_deny` setting of the proxy then decides about the request.
 #[derive(Clone, Debug)]
 pub struct RateLimit(Arc<Inner>);
 
@@ -119,8 +121,8 @@ impl RateLimit {
 
     /// Serves until `stop`, then waits for calls in flight, like [`Listener::serve`].
     ///
-    /// The health status is `NOT_SERVING` from `draining` or `stop`, so that load balancers use other servers. Calls still
-    /// succeed until `stop`.
+    /// The health status is `NOT_SERVING` from `draining` or `stop`, so that load balancers use
+    /// other servers. Calls still succeed until `stop`.
     pub async fn serve(
         self,
         listener: Listener,
@@ -132,7 +134,8 @@ impl RateLimit {
         let (reporter, health) = health_reporter();
         health::set(&reporter, ServingStatus::Serving).await;
         let health = health.max_decoding_message_size(MAX_HEALTH_BYTES);
-        // A client could take all permits and make the server look dead, so only the listener bounds the number of health checks.
+        // A client could take all permits and make the server look dead, so only the listener
+        // bounds the number of health checks.
         let limit = ConcurrencyLimit::new(usize::MAX, timeout);
         let health_check = Router::new()
             .route_service("/grpc.health.v1.Health/Check", health.clone())

@@ -47,7 +47,8 @@ impl Placement {
         (self.per != Per::Check).then(json)
     }
 
-    /// Parses the text of the registry. An unreadable one covers no route, so that the limit fails open.
+    /// Parses the text of the registry. An unreadable one covers no route, so that the limit fails
+    /// open.
     pub(crate) fn from_stored(name: &LimitName, json: &str) -> Self {
         serde_json::from_str(json).unwrap_or_else(|error| {
             tracing::warn!(limit = %name, %error, "cannot read the routes of a limit; replace or delete it");
@@ -73,7 +74,8 @@ impl Placement {
     }
 }
 
-/// Connects the registry to the routes. Stored limits get the checks of a request that the configured ones leave.
+/// Connects the registry to the routes. Stored limits get the checks of a request that the
+/// configured ones leave.
 pub(crate) fn placing(section: &LimiterSection, routes: StoredLimits) -> Placing {
     if !section.enabled {
         return Placing::default();

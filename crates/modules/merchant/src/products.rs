@@ -37,8 +37,9 @@ use shared_writes::{Respond, SharedWrites};
 
 /// The writes of products and categories. Cheap to clone.
 ///
-/// Every write fails with [`ShopError::SwitchedOff`] while the switch `read-only` is enabled. Once it has returned, each read of
-/// this process contains it, also from the cache. Only the writes of a handle from [`Products::by`] are recorded in the history.
+/// Every write fails with [`ShopError::SwitchedOff`] while the switch `read-only` is enabled. Once
+/// it has returned, each read of this process contains it, also from the cache. Only the writes of
+/// a handle from [`Products::by`] are recorded in the history.
 #[derive(Clone, Debug)]
 pub struct Products {
     shared: Arc<Shared>,
@@ -54,7 +55,8 @@ struct Shared {
     image_lists: ImageLists,
     /// Wakes the task that runs bulk changes.
     action_started: Notify,
-    /// All labels of a locale share one version, so translators take turns instead of making each other start over.
+    /// All labels of a locale share one version, so translators take turns instead of making each
+    /// other start over.
     label_turn: Mutex<()>,
 }
 
@@ -76,7 +78,8 @@ impl Products {
         }
     }
 
-    /// Returns a handle whose writes are recorded as one edit by this author, who is also named in their stock movements.
+    /// Returns a handle whose writes are recorded as one edit by this author, who is also named in
+    /// their stock movements.
     #[must_use]
     pub fn by(&self, author: Author) -> Self {
         self.new_action(ActionKind::Edit, author)
@@ -117,7 +120,8 @@ impl Products {
     /// Creates a product. Concurrent calls share a transaction, except for those with bundles.
     ///
     /// # Errors
-    /// Those of `Catalog::prepare` and `Catalog::write`, [`CatalogError::Invalid`] for an unknown component, and errors of the stock.
+    /// Those of `Catalog::prepare` and `Catalog::write`, [`CatalogError::Invalid`] for an unknown
+    /// component, and errors of the stock.
     pub async fn create(&self, input: ProductInput) -> Result<Product, ShopError> {
         let write = self.prepare_new(input)?;
         self.create_prepared(write, Counts::default()).await
@@ -132,7 +136,8 @@ impl Products {
         self.create_prepared(write, counts).await
     }
 
-    /// Creates a product once for each idempotency key. The result of `respond`, whose body is the product, is stored for retries.
+    /// Creates a product once for each idempotency key. The result of `respond`, whose body is the
+    /// product, is stored for retries.
     ///
     /// # Errors
     /// Those of [`Products::create_from`] and of `respond`, and [`ShopError::Once`].
@@ -181,7 +186,8 @@ impl Products {
         self.cache().write(create, written).await
     }
 
-    /// Returns the markets against which an edit is checked. The cache's copy saves a round trip, but may lack a market that the edit names.
+    /// Returns the markets against which an edit is checked. The cache's copy saves a round trip,
+    /// but may lack a market that the edit names.
     async fn markets_for(&self, edit: &ProductEdit) -> Result<Markets, CatalogError> {
         if !edit.names_markets()
             && let Some(cached) = self.cache().try_markets(Freshness::Known)
@@ -248,12 +254,12 @@ impl Products {
         self.cache().write(create, written).await
     }
 
-    /// Changes a product, its variants and their quantities in one transaction. The stock of a variant moves to its new SKU, and that of a
-    /// removed variant is written off.
+    /// Changes a product, its variants and their quantities in one transaction. The stock of a
+    /// variant moves to its new SKU, and that of a removed variant is written off.
     ///
     /// # Errors
-    /// Those of [`ProductEdit::apply`] and [`Products::create`]; [`ShopError::StockChanged`]; and those of [`Products::delete`] for a
-    /// variant that is removed or gets another SKU.
+    /// Those of [`ProductEdit::apply`] and [`Products::create`]; [`ShopError::StockChanged`]; and
+    /// those of [`Products::delete`] for a variant that is removed or gets another SKU.
     pub async fn update(
         &self,
         product: ProductKey<'_>,
@@ -273,8 +279,9 @@ impl Products {
     /// Deletes a product, and writes off the stock of its variants in the same transaction.
     ///
     /// # Errors
-    /// [`CatalogError::NotFound`] or [`CatalogError::Changed`]; [`Reserved`](stanchion_stock::StockError::Reserved) while carts hold
-    /// units; [`ShopError::Unshipped`] and [`ShopError::WriteOffForbidden`]; errors of the stock.
+    /// [`CatalogError::NotFound`] or [`CatalogError::Changed`];
+    /// [`Reserved`](stanchion_stock::StockError::Reserved) while carts hold units;
+    /// [`ShopError::Unshipped`] and [`ShopError::WriteOffForbidden`]; errors of the stock.
     pub async fn delete(
         &self,
         id: Uuid,
@@ -304,7 +311,8 @@ impl Products {
         edit: MarketEdit,
         by: &Caller,
     ) -> Result<SavedMarket, ShopError> {
-        // Only an edit without a version can create a market, and only one with a version can change it.
+        // Only an edit without a version can create a market, and only one with a version can
+        // change it.
         let action = match edit.version {
             None => audit::Action::MarketCreated,
             Some(_) => audit::Action::MarketUpdated,

@@ -14,10 +14,12 @@ use stanchion_stock::{DEFAULT_LOCATION, Locations, Stock};
 
 use crate::products::import::to_catalog;
 
-/// Exports the products with these `ids`, or without any the whole catalog, as CSV with one row for each variant. With `stock` it has the
-/// two columns of quantities, and the time at which they were read.
+/// Exports the products with these `ids`, or without any the whole catalog, as CSV with one row for
+/// each variant. With `stock` it has the two columns of quantities, and the time at which they were
+/// read.
 ///
-/// It reads the catalog twice, because the header names the attributes. The first chunk comes as soon as the database has responded.
+/// It reads the catalog twice, because the header names the attributes. The first chunk comes as
+/// soon as the database has responded.
 pub fn export_sheet(
     catalog: &Catalog,
     audience: Audience,
@@ -85,7 +87,8 @@ async fn on_hand(
         .filter_map(|location| location.sellable.then_some(location.code))
         .collect();
     for row in rows {
-        // An import sets the quantity of the default location, so a SKU that has been at another one has none, until that one is deleted.
+        // An import sets the quantity of the default location, so a SKU that has been at another
+        // one has none, until that one is deleted.
         if row.elsewhere.keys().any(|code| sellable.contains(code)) {
             units.remove(&row.sku);
         } else {

@@ -6,14 +6,16 @@ use std::time::Duration;
 
 use crate::Products;
 
-/// Interval at which each server removes the products that were deleted more than 30 days ago, and the expired history.
+/// Interval at which each server removes the products that were deleted more than 30 days ago, and
+/// the expired history.
 const PRUNE_INTERVAL: Duration = Duration::from_hours(1);
 /// Largest number of products that one transaction removes.
 const PRUNE_BATCH: u32 = 100;
 /// Largest number of rows that one transaction removes from the history.
 const HISTORY_BATCH: u32 = 500;
 
-/// Starts the tasks. They also run while the switch `read-only` is enabled, so that sales still end.
+/// Starts the tasks. They also run while the switch `read-only` is enabled, so that sales still
+/// end.
 pub(crate) fn start(products: &Products) {
     let background = &products.shop().host().background;
     let catalog = products.shop().catalog();

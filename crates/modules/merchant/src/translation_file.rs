@@ -42,7 +42,8 @@ pub(crate) fn lines(rows: &[TranslationRow]) -> Vec<u8> {
     lines
 }
 
-/// Returns the filled rows with their numbers. It reads the whole file first, so that a damaged one changes nothing.
+/// Returns the filled rows with their numbers. It reads the whole file first, so that a damaged one
+/// changes nothing.
 pub(crate) fn read(file: impl Read + Seek) -> Result<Vec<(u32, TranslationInput)>, ShopFileError> {
     let mut rows = Vec::new();
     let names = ["type", "id", "field", "locale", "translation", "version"];
@@ -77,7 +78,8 @@ pub(crate) fn read(file: impl Read + Seek) -> Result<Vec<(u32, TranslationInput)
     Ok(rows)
 }
 
-/// Two stray quotes make one valid cell of everything between them, including the first row's `version`.
+/// Two stray quotes make one valid cell of everything between them, including the first row's
+/// `version`.
 fn has_swallowed_row(translation: &str) -> bool {
     translation.contains('\n') && translation.split([',', ';', '\t', '\n']).any(is_version)
 }

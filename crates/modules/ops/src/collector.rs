@@ -109,7 +109,8 @@ impl Collector {
         let mut saturation = Saturation::default();
         saturation.sample(self.clock.monotonic());
         loop {
-            // The collections are aligned with the slots of the window, so that each sample stays in the slot of its requests.
+            // The collections are aligned with the slots of the window, so that each sample stays
+            // in the slot of its requests.
             let interval = INTERVAL.as_micros() as u64;
             tokio::time::sleep(Duration::from_micros(
                 interval - self.clock.now().as_micros().unsigned_abs() % interval,

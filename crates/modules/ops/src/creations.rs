@@ -9,7 +9,8 @@ use stanchion_store::{Store, StoreError};
 use stanchion_web::keys::{KeyCreator, Keys};
 use utoipa::ToSchema;
 
-/// These tables are small. They are read directly, because the command line needs the list too, and runs none of their modules.
+/// These tables are small. They are read directly, because the command line needs the list too, and
+/// runs none of their modules.
 const CANDIDATES: &str = "SELECT 'person' AS kind, id, email AS name, created_by AS authors
     FROM stanchion_web.people WHERE removed_at IS NULL AND created_by IS NOT NULL
     UNION ALL SELECT 'person', id, email, role_set_by FROM stanchion_web.people WHERE removed_at IS NULL AND role_set_by IS NOT NULL
@@ -22,7 +23,8 @@ const CANDIDATES: &str = "SELECT 'person' AS kind, id, email AS name, created_by
 #[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
 #[schema(as = PersonCreation)]
 pub struct Creation {
-    /// `schedule`, `webhook`, or `person` for someone who got an invitation, a role or a reset link from them.
+    /// `schedule`, `webhook`, or `person` for someone who got an invitation, a role or a reset link
+    /// from them.
     pub kind: String,
     /// Id of the person; `null` for the other kinds.
     pub id: Option<Uuid>,
@@ -31,7 +33,8 @@ pub struct Creation {
 }
 
 impl Creation {
-    /// Lists what a person has set up, either directly or with an API key that stems from them, even a revoked one.
+    /// Lists what a person has set up, either directly or with an API key that stems from them,
+    /// even a revoked one.
     pub async fn list(store: &Store, keys: &Keys, person: Uuid) -> Result<Vec<Self>, StoreError> {
         let mut theirs = HashSet::from([KeyCreator::Person(person).to_string()]);
         for id in keys.created_by_person(person).await? {
@@ -47,7 +50,8 @@ impl Creation {
                 Ok((creation, row.get::<String>("authors")?))
             })
             .await?;
-        // A webhook's definition is JSON, and names several authors: whoever has set its URL can be as dangerous as its creator.
+        // A webhook's definition is JSON, and names several authors: whoever has set its URL can be
+        // as dangerous as its creator.
         let mut creations: Vec<Self> = candidates
             .into_iter()
             .filter(|(_, authors)| authors.split('"').any(|author| theirs.contains(author)))

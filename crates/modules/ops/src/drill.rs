@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use stanchion_kernel::Timestamp;
 use utoipa::ToSchema;
 
-/// Shortest time between a request and its fault. An onset is rounded down, and should still follow the request.
+/// Shortest time between a request and its fault. An onset is rounded down, and should still follow
+/// the request.
 const LEAD: Duration = Duration::from_secs(4);
 
 /// Fault of a drill.
@@ -33,7 +34,8 @@ pub enum DrillFault {
 pub struct Drill {
     /// Current or upcoming fault.
     pub fault: DrillFault,
-    /// Time of the last request for a fault, or else the start of the traffic; `null` while no drill runs.
+    /// Time of the last request for a fault, or else the start of the traffic; `null` while no
+    /// drill runs.
     #[schema(value_type = Option<String>, format = DateTime, required)]
     pub started_at: Option<Timestamp>,
     /// Start of the fault; `null` without a fault.
@@ -49,7 +51,8 @@ impl Drill {
     pub const BASELINE: Duration = Duration::from_secs(40);
     /// Duration of a fault.
     pub const FAULT: Duration = Duration::from_mins(5);
-    /// Duration of the traffic after the last request. It outlasts the fault and a mitigation, so that the recovery can be verified.
+    /// Duration of the traffic after the last request. It outlasts the fault and a mitigation, so
+    /// that the recovery can be verified.
     pub const TRAFFIC: Duration = Duration::from_mins(12);
 
     /// Returns the state at a time, without a fault that has ended.

@@ -104,9 +104,11 @@ impl Incidents {
         &self.0.tap
     }
 
-    /// Adds telemetry of another process. Returns the numbers of dropped items; `None` if the window is full. The call blocks.
+    /// Adds telemetry of another process. Returns the numbers of dropped items; `None` if the
+    /// window is full. The call blocks.
     ///
-    /// Only a peer can send telemetry with the service name of this server, because mitigations are based on it.
+    /// Only a peer can send telemetry with the service name of this server, because mitigations are
+    /// based on it.
     pub fn receive(&self, mut batch: Batch, is_peer: bool) -> Option<BTreeMap<Defect, u64>> {
         let (window, _) = &mut *lock(&self.0.analysis);
         if !batch.spans.is_empty() && window.is_full() {
@@ -125,7 +127,8 @@ impl Incidents {
         Some(dropped)
     }
 
-    /// Adds the telemetry of this process, updates the incidents, and performs automatic actions. Call it every two seconds.
+    /// Adds the telemetry of this process, updates the incidents, and performs automatic actions.
+    /// Call it every two seconds.
     pub async fn step(&self, own: Batch) {
         let inner = Arc::clone(&self.0);
         let analyse = move || {
@@ -191,9 +194,11 @@ impl Incidents {
         Ok(())
     }
 
-    /// Ends the stored incidents of stopped servers, so that webhooks learn of it. Call it every minute.
+    /// Ends the stored incidents of stopped servers, so that webhooks learn of it. Call it every
+    /// minute.
     ///
-    /// An incident must be abandoned in two calls in a row, because after an outage of the database its server needs time to store it.
+    /// An incident must be abandoned in two calls in a row, because after an outage of the database
+    /// its server needs time to store it.
     ///
     /// # Errors
     /// Errors of the database.

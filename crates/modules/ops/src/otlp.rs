@@ -38,8 +38,8 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// Largest number of concurrent requests.
 const MAX_REQUESTS: usize = 32;
 
-/// Receiver for the telemetry of other processes. Senders need the scope `telemetry:write`, and other servers of the
-/// shop `telemetry:peer`.
+/// Receiver for the telemetry of other processes. Senders need the scope `telemetry:write`, and
+/// other servers of the shop `telemetry:peer`.
 pub struct OtlpReceiver {
     incidents: Incidents,
     auth: Authenticator,
@@ -61,8 +61,8 @@ struct Format {
 }
 
 impl OtlpReceiver {
-    /// Creates the routes of both protocols, for a [`Listener`](stanchion_web::Listener). The rate counts uncompressed bytes of all
-    /// senders.
+    /// Creates the routes of both protocols, for a [`Listener`](stanchion_web::Listener). The rate
+    /// counts uncompressed bytes of all senders.
     pub fn router(
         incidents: Incidents,
         auth: Authenticator,
@@ -246,7 +246,8 @@ impl OtlpReceiver {
             .incidents
             .receive(batch, is_peer)
             .ok_or_else(|| overloaded("the traces exceed `incident.window_bytes`"))?;
-        // A server with the wrong key then investigates its own telemetry. A collector must not lose that of other services.
+        // A server with the wrong key then investigates its own telemetry. A collector must not
+        // lose that of other services.
         if dropped.get(&Defect::Impersonation) == Some(&items) {
             let why =
                 "telemetry that uses this server's service name needs the scope `telemetry:peer`";

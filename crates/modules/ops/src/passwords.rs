@@ -1,7 +1,8 @@
 //! Rules for passwords, and their hashes.
 //!
-//! A hash is expensive on purpose, and anyone can ask for one by trying to sign in. A hundred at once would take every CPU and 2 GB from
-//! checkout. So a server computes one at a time, outside the threads that serve requests.
+//! A hash is expensive on purpose, and anyone can ask for one by trying to sign in. A hundred at
+//! once would take every CPU and 2 GB from checkout. So a server computes one at a time, outside
+//! the threads that serve requests.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,11 +17,13 @@ use unicode_normalization::UnicodeNormalization as _;
 /// Minimum length that OWASP and NIST recommend for a password without a second factor.
 const MIN_CHARS: usize = 15;
 const MAX_CHARS: usize = 128;
-/// Number of different pairs of adjacent characters that a password needs, apart from those in [`SEQUENCES`].
+/// Number of different pairs of adjacent characters that a password needs, apart from those in
+/// [`SEQUENCES`].
 const MIN_PAIRS: usize = 8;
 /// Length of a password that has only digits. Shorter ones are mostly dates and phone numbers.
 const MIN_DIGITS: usize = 20;
-/// Length from which a common password counts even with separators or a short number added. A random password could contain a shorter one.
+/// Length from which a common password counts even with separators or a short number added. A
+/// random password could contain a shorter one.
 const MIN_STEM_BYTES: usize = 8;
 /// Length of that number, which is enough for a year.
 const MAX_SUFFIX_DIGITS: usize = 4;
@@ -34,7 +37,8 @@ const SEQUENCES: [&str; 4] = [
 /// Words that a guesser tries first on this service.
 const OBVIOUS_WORDS: [&str; 5] = ["password", "stanchion", "administrator", "admin", "welcome"];
 
-/// Computes Argon2id hashes. The library's default costs are those that OWASP recommends: 19 MiB and two passes.
+/// Computes Argon2id hashes. The library's default costs are those that OWASP recommends: 19 MiB
+/// and two passes.
 pub(crate) struct Hasher {
     turn: Arc<Mutex<()>>,
     entropy: Entropy,
@@ -70,7 +74,8 @@ impl Hasher {
         .await
     }
 
-    /// Checks a password. Without a stored hash it does the same work, so the response time does not reveal whether an account exists.
+    /// Checks a password. Without a stored hash it does the same work, so the response time does
+    /// not reveal whether an account exists.
     pub(crate) async fn verify(
         &self,
         password: &str,
@@ -113,8 +118,8 @@ fn check_new(password: &str, email: &str) -> Result<(), Problem> {
     Err(Problem::invalid("/new_password", why))
 }
 
-/// Few common passwords are long enough, so people stretch them: they repeat a word, or run along the keyboard. This checks what is left
-/// without such padding.
+/// Few common passwords are long enough, so people stretch them: they repeat a word, or run along
+/// the keyboard. This checks what is left without such padding.
 fn is_predictable(password: &str, email: &str) -> bool {
     let mut rest = password.to_lowercase().replace(email, "");
     for word in OBVIOUS_WORDS {
@@ -129,7 +134,8 @@ fn is_predictable(password: &str, email: &str) -> bool {
     unexpected.len() < MIN_PAIRS || is_short_number
 }
 
-/// Whether a password is among the 100,000 most common ones, or only dresses one up, as `Manchester United 1999!` does.
+/// Whether a password is among the 100,000 most common ones, or only dresses one up, as
+/// `Manchester United 1999!` does.
 fn is_common(password: &str) -> bool {
     let lowercase = password.to_lowercase();
     let joined = lowercase.replace(|c: char| !c.is_alphanumeric(), "");

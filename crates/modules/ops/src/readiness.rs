@@ -23,8 +23,8 @@ const MAX_AGE: Duration = Duration::from_millis(100);
 /// Description of a ready process, or the reason why it is not ready.
 type Readiness = Result<&'static str, &'static str>;
 
-/// Last result of the database check, with its monotonic time. Anyone can send any number of these requests, so only one check runs at a
-/// time.
+/// Last result of the database check, with its monotonic time. Anyone can send any number of these
+/// requests, so only one check runs at a time.
 #[derive(Default)]
 pub(crate) struct DatabaseCheck(Mutex<Option<(Duration, Readiness)>>);
 
@@ -82,8 +82,8 @@ fn not_ready(error: &StoreError) -> &'static str {
     "the database is unavailable, or its schema does not match this release"
 }
 
-/// Creates a router with `/healthz` and `/readyz` for a worker. It is ready while its database is intact, has these migrations and accepts
-/// writes, until it begins to stop.
+/// Creates a router with `/healthz` and `/readyz` for a worker. It is ready while its database is
+/// intact, has these migrations and accepts writes, until it begins to stop.
 pub fn worker_probes(host: Host, migrations: &'static [Migrations]) -> Router {
     let last = Arc::new(DatabaseCheck::default());
     let ready = move || async move {

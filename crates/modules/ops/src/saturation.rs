@@ -1,4 +1,5 @@
-//! Saturation of CPU, memory and disks, from the files of Linux. A value that the system does not provide stays 0.
+//! Saturation of CPU, memory and disks, from the files of Linux. A value that the system does not
+//! provide stays 0.
 
 use std::fs;
 use std::time::Duration;

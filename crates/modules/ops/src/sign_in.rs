@@ -1,11 +1,13 @@
 //! Signing in with a password, a link or the identity provider.
 //!
-//! A limit for each network does not stop a botnet from guessing one password. A limit for each account does, but lets any stranger lock
-//! the owner out. We use both, and exempt the browsers in which the person has signed in before, which OWASP calls device cookies. Those
-//! browsers have their own limit and their own queue, and a stranger can fill neither.
+//! A limit for each network does not stop a botnet from guessing one password. A limit for each
+//! account does, but lets any stranger lock the owner out. We use both, and exempt the browsers in
+//! which the person has signed in before, which OWASP calls device cookies. Those browsers have
+//! their own limit and their own queue, and a stranger can fill neither.
 //!
-//! No mitigation and no load shedding applies here, because an incident is when an owner needs the console. The queues bound the load
-//! instead: an attempt takes a place in one before it touches the database.
+//! No mitigation and no load shedding applies here, because an incident is when an owner needs the
+//! console. The queues bound the load instead: an attempt takes a place in one before it touches
+//! the database.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,9 +29,11 @@ const DEVICE_CONTEXT: &str = "stanchion 2027-01 device cookie";
 const ACCOUNT_CONTEXT: &str = "stanchion 2027-01 bucket key of an account";
 /// Number of attempts in each queue, including the running one.
 const MAX_QUEUED: usize = 8;
-/// Length of the first part of a device cookie, which stands for the password that the browser knew. The rest is a signature.
+/// Length of the first part of a device cookie, which stands for the password that the browser
+/// knew. The rest is a signature.
 const GENERATION_BYTES: usize = 16;
-/// Replaces the address in the device cookie for the provider, which is checked before we know who is signing in.
+/// Replaces the address in the device cookie for the provider, which is checked before we know who
+/// is signing in.
 const ANY_EMAIL: &str = "*";
 
 pub(crate) struct SignIn {
@@ -82,7 +86,8 @@ impl SignIn {
             hasher: Hasher::new(host.entropy.clone()),
             limiter,
             per_network: limit("stanchion.sign-in.network", 12, 10),
-            // Larger than that of a network, so that one stranger cannot even lock out a new browser.
+            // Larger than that of a network, so that one stranger cannot even lock out a new
+            // browser.
             per_account: limit("stanchion.sign-in.account", 60, 30),
             per_device: limit("stanchion.sign-in.device", 12, 10),
             stranger_queue: Semaphore::new(MAX_QUEUED),
@@ -94,7 +99,8 @@ impl SignIn {
         }
     }
 
-    /// Checks a password and starts a session. An unknown email address takes the same steps as a wrong password.
+    /// Checks a password and starts a session. An unknown email address takes the same steps as a
+    /// wrong password.
     pub(crate) async fn with_password(
         &self,
         attempt: Attempt,
@@ -118,12 +124,14 @@ impl SignIn {
             None => (&self.stranger_queue, as_stranger.clone()),
         };
         let _place = enter(queue)?;
-        // Every attempt pays first, or parallel guesses would all pass before the first one has failed.
+        // Every attempt pays first, or parallel guesses would all pass before the first one has
+        // failed.
         if let Err(refusal) = self.charge(&checks).await {
             if device.take().is_none() {
                 return Err(refusal);
             }
-            // A thief can empty the bucket of this cookie. Its owner must still get as far as a stranger would.
+            // A thief can empty the bucket of this cookie. Its owner must still get as far as a
+            // stranger would.
             checks.clone_from(&as_stranger);
             self.charge(&checks).await?;
         }
@@ -203,7 +211,8 @@ impl SignIn {
         Ok(token)
     }
 
-    /// Creates the first owner with the link that this server has printed, and starts their session.
+    /// Creates the first owner with the link that this server has printed, and starts their
+    /// session.
     pub(crate) async fn as_first_owner(
         &self,
         token: &str,
@@ -263,7 +272,8 @@ impl SignIn {
             .map_err(people_problem)
     }
 
-    /// Asks the provider who has signed in. Keep the place in the queue until the sign-in is complete.
+    /// Asks the provider who has signed in. Keep the place in the queue until the sign-in is
+    /// complete.
     async fn verify(
         &self,
         callback: Callback,
@@ -287,8 +297,8 @@ impl SignIn {
             ),
         };
         let place = enter(queue)?;
-        // Anyone can make us ask the provider about an invented code. Only those count, so neither an outage nor a colleague without
-        // access locks out an office.
+        // Anyone can make us ask the provider about an invented code. Only those count, so neither
+        // an outage nor a colleague without access locks out an office.
         let checks = [check];
         self.charge(&checks).await?;
         let verified = provider
@@ -337,7 +347,8 @@ impl SignIn {
     }
 
     async fn find_by_link(&self, token: &Secret, caller: &Caller) -> Result<Person, Problem> {
-        // A token cannot be guessed, but each attempt costs a query. The bucket is separate, so a link works after wrong passwords.
+        // A token cannot be guessed, but each attempt costs a query. The bucket is separate, so a
+        // link works after wrong passwords.
         let bucket = format!("link:{}", caller.network());
         let checks = [OwnedCheck::new(&self.per_network, bucket)];
         self.charge(&checks).await?;
@@ -357,7 +368,8 @@ impl SignIn {
         Secret(self.sign(*generation.as_bytes(), &person.email))
     }
 
-    /// Whether we have issued a device cookie for this email address. This needs no query, so a forged cookie costs us nothing.
+    /// Whether we have issued a device cookie for this email address. This needs no query, so a
+    /// forged cookie costs us nothing.
     fn is_signed(&self, cookie: &Secret, email: &str) -> bool {
         // This type is compared in constant time.
         blake3::Hash::from_bytes(self.sign(cookie.0, email)) == cookie.0
@@ -379,7 +391,8 @@ impl SignIn {
         blake3::keyed_hash(&self.account_key, input).to_string()
     }
 
-    /// Takes the tokens. This avoids [`Limiter::check_owned`], which would apply the overrides of a stored limit with the same name.
+    /// Takes the tokens. This avoids [`Limiter::check_owned`], which would apply the overrides of a
+    /// stored limit with the same name.
     async fn charge(&self, checks: &[OwnedCheck]) -> Result<(), Problem> {
         let mut borrowed = Vec::new();
         let mut limits = Vec::new();
@@ -418,7 +431,8 @@ fn enter(queue: &Semaphore) -> Result<SemaphorePermit<'_>, Problem> {
         .map_err(|_| Problem::new(ProblemKind::OVERLOADED).detail(detail))
 }
 
-/// Creates a limit on wrong passwords. Its buckets are in the database, so neither a restart nor another server grants more guesses.
+/// Creates a limit on wrong passwords. Its buckets are in the database, so neither a restart nor
+/// another server grants more guesses.
 fn limit(name: &str, per_hour: u64, burst: u64) -> Arc<Limit> {
     let rate = Rate::new(per_hour, Duration::from_hours(1));
     let limit = Limit::new(name, rate, burst).expect("the constants are within the bounds");

@@ -28,7 +28,8 @@ pub use line::Line;
 use queue::LogQueue;
 pub use settings::{LogFormat, TelemetrySection};
 
-/// Installed telemetry. It writes logs, records metrics and exports spans until [`Telemetry::stop`].
+/// Installed telemetry. It writes logs, records metrics and exports spans until
+/// [`Telemetry::stop`].
 #[derive(Debug)]
 pub struct Telemetry {
     metrics: PrometheusHandle,
@@ -67,10 +68,12 @@ impl Telemetry {
     /// The export of spans needs a Tokio runtime.
     ///
     /// # Errors
-    /// Returns an error if the log level is invalid, if spans cannot be exported, or at a second call.
+    /// Returns an error if the log level is invalid, if spans cannot be exported, or at a second
+    /// call.
     pub fn install(section: &TelemetrySection, clock: Clock) -> Result<Self, TelemetryError> {
         let filter: Targets = section.level.parse()?;
-        // Sources and webhooks report each failure once, with its cause. These clients log every retry, and lapin its login.
+        // Sources and webhooks report each failure once, with its cause. These clients log every
+        // retry, and lapin its login.
         let filter =
             filter.with_targets(["krafka", "lapin"].map(|target| (target, LevelFilter::OFF)));
         let metrics = recorder::install()?;
@@ -86,8 +89,9 @@ impl Telemetry {
         let (export, exporter) = export::layer(section)?.unzip();
         #[cfg(not(feature = "otlp"))]
         let export = refuse_export(section)?;
-        // `try_init` would also forward the crate `log` if any dependency enables that feature. A filtered `log_enabled!`, as in
-        // each statement of the PostgreSQL driver, then discards the next line of its thread.
+        // `try_init` would also forward the crate `log` if any dependency enables that feature. A
+        // filtered `log_enabled!`, as in each statement of the PostgreSQL driver, then discards the
+        // next line of its thread.
         tracing::subscriber::set_global_default(subscriber(log, filter, export))
             .map_err(|error| TelemetryError::Installed(error.to_string()))?;
         panics::install_hook();
@@ -147,8 +151,8 @@ fn subscriber(
     // Spans are kept at every log level, because warnings show the trace id of their request.
     let spans = filter_fn(|event| event.is_span() && *event.level() <= Level::INFO);
     let log = log.with_filter(targets.clone().or(spans));
-    // The filters of single layers do not stop a span from being created if there is no export. The HTTP/2 library would then spend a
-    // third of each request on its trace spans.
+    // The filters of single layers do not stop a span from being created if there is no export. The
+    // HTTP/2 library would then spend a third of each request on its trace spans.
     let is_wanted = filter_fn(move |event| {
         *event.level() <= Level::INFO || targets.would_enable(event.target(), event.level())
     });

@@ -39,7 +39,8 @@ pub(crate) fn start_cleanup(host: &Host) {
     background.clean_up("idempotency-prune", PRUNE_INTERVAL, store.clone(), keys);
 }
 
-/// Updates the metrics of the connection pool or of SQLite's log, and runs the maintenance of the metrics recorder.
+/// Updates the metrics of the connection pool or of SQLite's log, and runs the maintenance of the
+/// metrics recorder.
 async fn sample((store, metrics): (Store, PrometheusHandle)) {
     let mut ticks = tokio::time::interval(SAMPLE_INTERVAL);
     loop {

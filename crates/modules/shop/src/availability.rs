@@ -8,8 +8,8 @@ use stanchion_kernel::Timestamp;
 use stanchion_stock::{Level, Line, Location, Stock, StockRow};
 use utoipa::ToSchema;
 
-/// Stock level of a SKU as shoppers see it, without counts. The safety stock does not count as available. The values
-/// are ordered from worst to best.
+/// Stock level of a SKU as shoppers see it, without counts. The safety stock does not count as
+/// available. The values are ordered from worst to best.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Availability {
@@ -19,7 +19,8 @@ pub enum Availability {
     Backorder,
     /// At least one unit is available, but no more than `low_stock`.
     Low,
-    /// More units are available than the threshold `low_stock`, or the variant does not track its stock.
+    /// More units are available than the threshold `low_stock`, or the variant does not track its
+    /// stock.
     InStock,
 }
 
@@ -36,7 +37,8 @@ impl From<Level> for Availability {
 }
 
 impl Availability {
-    /// Returns the availability of a tracked SKU that is not a bundle. Without a row, it has never received stock and is sold out.
+    /// Returns the availability of a tracked SKU that is not a bundle. Without a row, it has never
+    /// received stock and is sold out.
     pub fn of(row: Option<&StockRow>) -> Self {
         row.map_or(Level::SoldOut, StockRow::level).into()
     }
@@ -124,7 +126,8 @@ impl Supply {
             && self.for_quantity(&found.variant.fields, quantity, location) != Availability::SoldOut
     }
 
-    /// Returns the level for a cart with this quantity. A cart that is restricted to a `location` cannot backorder.
+    /// Returns the level for a cart with this quantity. A cart that is restricted to a `location`
+    /// cannot backorder.
     pub fn for_quantity(
         &self,
         variant: &VariantFields,
@@ -166,8 +169,8 @@ impl Supply {
             .min()
     }
 
-    /// Returns when a variant on backorder should be in stock again. A bundle waits for the last of its missing components, so it has no
-    /// date unless each of them has one after `now`.
+    /// Returns when a variant on backorder should be in stock again. A bundle waits for the last of
+    /// its missing components, so it has no date unless each of them has one after `now`.
     pub fn restock_expected_at(
         &self,
         variant: &VariantFields,
@@ -184,14 +187,14 @@ impl Supply {
         latest
     }
 
-    /// Like [`Supply::exact`], but as if a bundle needed one unit of each component. It changes only when the feed announces a level, so
-    /// that the cache and the search index can keep it.
+    /// Like [`Supply::exact`], but as if a bundle needed one unit of each component. It changes
+    /// only when the feed announces a level, so that the cache and the search index can keep it.
     pub fn announced(&self, sku: &str, track_stock: bool) -> Availability {
         self.worst(sku, track_stock, |row, _| Availability::of(row))
     }
 
-    /// Returns the number of complete bundles that the available units make up: 0 if a component is archived, and otherwise `None` if no
-    /// component is counted.
+    /// Returns the number of complete bundles that the available units make up: 0 if a component is
+    /// archived, and otherwise `None` if no component is counted.
     pub fn available_bundles(&self, sku: &str) -> Option<i64> {
         if self.has_archived_component(sku) {
             return Some(0);
@@ -220,7 +223,8 @@ impl Supply {
             .unwrap_or(Availability::InStock)
     }
 
-    /// Lists the rows that one unit of a variant draws on, each with its quantity: the variant's own row, or those of its components.
+    /// Lists the rows that one unit of a variant draws on, each with its quantity: the variant's
+    /// own row, or those of its components.
     fn counted_parts(
         &self,
         sku: &str,

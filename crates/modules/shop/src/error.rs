@@ -10,9 +10,11 @@ use stanchion_web::idempotency::OnceError;
 /// A line of a reservation that cannot be served.
 #[derive(Debug, PartialEq, Eq)]
 pub struct UnservedLine {
-    /// The quantities. Without an active product, only the quantity that the reservation has already is available.
+    /// The quantities. Without an active product, only the quantity that the reservation has
+    /// already is available.
     pub short: Short,
-    /// The status of the product, or `Archived` for a bundle with an archived component; `None` if no variant has the SKU.
+    /// The status of the product, or `Archived` for a bundle with an archived component; `None` if
+    /// no variant has the SKU.
     pub status: Option<Status>,
 }
 
@@ -27,7 +29,8 @@ pub enum ShopError {
     /// SKUs without a variant.
     #[error("no variant has the SKUs {}", .0.join(", "))]
     UnknownSkus(Vec<String>),
-    /// All lines of a reservation that cannot be served, of which at least one has no active product.
+    /// All lines of a reservation that cannot be served, of which at least one has no active
+    /// product.
     #[error("{} of the lines cannot be reserved", .0.len())]
     Unserved(Vec<UnservedLine>),
     /// `search.enabled` is `false`.
@@ -61,7 +64,8 @@ pub enum ShopError {
         /// Largest number of images of a product.
         max: usize,
     },
-    /// The original was deleted before the image was recorded, because the upload took longer than the grace period.
+    /// The original was deleted before the image was recorded, because the upload took longer than
+    /// the grace period.
     #[error("the upload took too long and its file was deleted; send the image again")]
     OriginalDeleted,
     /// The file is not an acceptable image.
@@ -127,7 +131,8 @@ impl ShopError {
         matches!(self.of_store(), Some(StoreError::CommitUnknown(_)))
     }
 
-    /// Whether the current state of a product has rejected the write. The client then reads this state and tries again.
+    /// Whether the current state of a product has rejected the write. The client then reads this
+    /// state and tries again.
     pub fn depends_on_state(&self) -> bool {
         matches!(
             self,

@@ -22,7 +22,8 @@ pub enum ProductRef {
 }
 
 impl ProductRef {
-    /// Finds the id of the product in the database, also by a slug that it had before. An id is not looked up.
+    /// Finds the id of the product in the database, also by a slug that it had before. An id is not
+    /// looked up.
     pub async fn resolve(&self, catalog: &Catalog) -> Result<Uuid, ShopError> {
         let id = match self {
             Self::Id(id) => Some(*id),
@@ -58,7 +59,8 @@ pub struct ProductPath(
 #[derive(utoipa::IntoParams)]
 #[into_params(names("Action-Key"), parameter_in = Header)]
 pub struct ActionKey(
-    /// Key chosen by the client. For an hour, its next requests with the same key join this one's action in the history
+    /// Key chosen by the client. For an hour, its next requests with the same key join this one's
+    /// action in the history
     #[param(min_length = 1, max_length = 255, pattern = "^[!-~]+$")]
     Option<String>,
 );
@@ -106,7 +108,8 @@ impl<S: Send + Sync> FromRequestParts<S> for CategoryKey {
 #[derive(Clone, Copy, Debug, serde::Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct CategoryQuery {
-    /// Whether to add `rule` and `translations` to a category that has them. Requires `catalog:write`
+    /// Whether to add `rule` and `translations` to a category that has them. Requires
+    /// `catalog:write`
     #[serde(default)]
     pub details: bool,
 }

@@ -56,7 +56,8 @@ impl Form {
         self.field_bytes > 0
     }
 
-    /// Returns the content of the next field `file`. The previous one must be read and dropped. A form without any is an error.
+    /// Returns the content of the next field `file`. The previous one must be read and dropped. A
+    /// form without any is an error.
     pub async fn next_file(&mut self) -> Result<Option<FileBytes>, Problem> {
         let max_bytes = self.max_bytes;
         let problem = move |error| form_problem(error, max_bytes);
@@ -100,7 +101,8 @@ fn limited(
     stream::unfold(start, move |(mut chunks, mut searched, mut recent)| {
         let has_progress = Arc::clone(&has_progress);
         async move {
-            // The parser reads all available chunks before it searches them. The yield limits this to two chunks.
+            // The parser reads all available chunks before it searches them. The yield limits this
+            // to two chunks.
             tokio::task::yield_now().await;
             if has_progress.swap(false, Ordering::AcqRel) {
                 searched = 0;
@@ -157,7 +159,8 @@ mod tests {
     const SOON: Duration = Duration::from_secs(10);
     const MAX_BYTES: u64 = 8 << 20;
 
-    /// Parses a form whose chunks are all available immediately. Returns the image and the number of bytes that were read.
+    /// Parses a form whose chunks are all available immediately. Returns the image and the number
+    /// of bytes that were read.
     async fn found(whole: &[u8], chunk_bytes: usize) -> (Result<Vec<u8>, ProblemKind>, u64) {
         let kind = HeaderValue::from_static("multipart/form-data; boundary=border");
         let headers = HeaderMap::from_iter([(CONTENT_TYPE, kind)]);

@@ -32,15 +32,18 @@ problem_kinds! {
     INSUFFICIENT_STOCK = "insufficient-stock", CONFLICT, "Insufficient stock";
     /// The state of the `reservation` does not allow the request.
     RESERVATION_SETTLED = "reservation-settled", CONFLICT, "Reservation already settled";
-    /// A transfer takes more units than are on hand, or the stock level would be higher than the maximum.
+    /// A transfer takes more units than are on hand, or the stock level would be higher than the
+    /// maximum.
     STOCK_OUT_OF_BOUNDS = "stock-out-of-bounds", CONFLICT, "Stock level out of bounds";
-    /// Carts hold units, so the variant cannot be deleted or get another SKU; `reserved_until` is the end of the last reservation.
+    /// Carts hold units, so the variant cannot be deleted or get another SKU; `reserved_until` is
+    /// the end of the last reservation.
     STOCK_RESERVED = "stock-reserved", CONFLICT, "Units are reserved";
     /// Units of `sku` are paid for and not shipped, so the variant cannot be deleted.
     STOCK_UNSHIPPED = "stock-unshipped", CONFLICT, "Orders are not shipped";
     /// The change of an order would remove shipped units; `skus` lists their lines.
     ALREADY_SHIPPED = "already-shipped", CONFLICT, "Units already shipped";
-    /// Shipped units cannot be restocked or taken back, because the variant that had `sku` was deleted or has become a bundle.
+    /// Shipped units cannot be restocked or taken back, because the variant that had `sku` was
+    /// deleted or has become a bundle.
     NOT_RESTOCKABLE = "not-restockable", CONFLICT, "Return cannot be restocked";
     /// The request breaks a rule of bundles for the variant `sku`; `reason` says which.
     BUNDLE_CONFLICT = "bundle-conflict", CONFLICT, "Conflict with a bundle";
@@ -72,7 +75,8 @@ problem_kinds! {
     UNKNOWN_SKU = "unknown-sku", UNPROCESSABLE_ENTITY, "Unknown SKU";
     /// No location has the code; `locations` lists all unknown ones.
     UNKNOWN_LOCATION = "unknown-location", UNPROCESSABLE_ENTITY, "Unknown location";
-    /// Units cannot be reserved at or shipped from a location that is not sellable; `locations` lists all such ones.
+    /// Units cannot be reserved at or shipped from a location that is not sellable; `locations`
+    /// lists all such ones.
     UNSELLABLE_LOCATION = "unsellable-location", UNPROCESSABLE_ENTITY, "Location not sellable";
     /// The request names more units than were shipped and have not come back; `lines` lists them.
     MORE_THAN_SHIPPED = "more-than-shipped", UNPROCESSABLE_ENTITY, "Quantity exceeds the shipped units";
@@ -298,7 +302,8 @@ fn from_stock(error: StockError) -> Problem {
     }
 }
 
-/// Converts an error of a new or changed reservation. A draft is an unknown SKU, unless the caller `sees_drafts`.
+/// Converts an error of a new or changed reservation. A draft is an unknown SKU, unless the caller
+/// `sees_drafts`.
 pub fn of_reservation(error: ShopError, sees_drafts: bool) -> Problem {
     let ShopError::Unserved(lines) = &error else {
         return error.into();

@@ -27,6 +27,7 @@ pub struct ShopSettings {
     pub media: MediaSection,
     /// `auth.anonymous_read`, which decides whether proxies may cache products and images.
     pub anonymous_read: bool,
-    /// Description of the JSON of this release. Servers share values in Redis only if theirs is the same.
+    /// Description of the JSON of this release. Servers share values in Redis only if theirs is the
+    /// same.
     pub format: String,
 }

@@ -77,7 +77,8 @@ impl Shop {
         })
     }
 
-    /// Returns a handle whose writes are recorded as one new action by this author, who is also named in their stock movements.
+    /// Returns a handle whose writes are recorded as one new action by this author, who is also
+    /// named in their stock movements.
     #[must_use]
     pub fn new_action(&self, kind: ActionKind, author: Author) -> Self {
         let id = self.shared.host.ids.next();
@@ -99,8 +100,9 @@ impl Shop {
         }
     }
 
-    /// Returns a handle for a caller's writes. A person needs `stock:write` to stop tracking a variant. An API key or a token does not,
-    /// because the integrations that sync a catalog have always been able to.
+    /// Returns a handle for a caller's writes. A person needs `stock:write` to stop tracking a
+    /// variant. An API key or a token does not, because the integrations that sync a catalog have
+    /// always been able to.
     #[must_use]
     pub fn limited_to(&self, caller: &Caller) -> Self {
         let mut shop = self.clone();
@@ -120,7 +122,8 @@ impl Shop {
         &self.shared.settings
     }
 
-    /// Returns the catalog, for reads that bypass the cache. A write to it neither obeys `read-only` nor waits for the cache.
+    /// Returns the catalog, for reads that bypass the cache. A write to it neither obeys
+    /// `read-only` nor waits for the cache.
     pub fn catalog(&self) -> &Catalog {
         &self.catalog
     }
@@ -135,7 +138,8 @@ impl Shop {
         &self.shared.locations
     }
 
-    /// Checks the switch `read-only`, for a caller that writes to the catalog or the stock directly.
+    /// Checks the switch `read-only`, for a caller that writes to the catalog or the stock
+    /// directly.
     ///
     /// # Errors
     /// If it is enabled.
@@ -143,7 +147,8 @@ impl Shop {
         self.shared.host.guard.require_default(&Switch::ReadOnly)
     }
 
-    /// Returns the status of each SKU as [`Catalog::statuses`] does. An active one may be up to 500 ms old.
+    /// Returns the status of each SKU as [`Catalog::statuses`] does. An active one may be up to 500
+    /// ms old.
     pub async fn statuses(&self, skus: &[&str]) -> Result<Vec<Option<Status>>, CatalogError> {
         if let Some(statuses) = self.shared.statuses.get(skus) {
             return Ok(statuses);
@@ -166,7 +171,8 @@ impl Shop {
     /// Like [`Shop::begin`], for a transaction that starts with a lock, which saves a round trip.
     pub async fn begin_with_reads(&self) -> Result<Tx, StoreError> {
         let store = &self.shared.host.store;
-        // Behind a pooler it is `BEGIN` that waits for a connection, so it has to be within the deadline.
+        // Behind a pooler it is `BEGIN` that waits for a connection, so it has to be within the
+        // deadline.
         if store.config().pooler {
             return self.begin().await;
         }

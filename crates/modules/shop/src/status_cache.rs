@@ -10,8 +10,9 @@ const MAX_AGE: Duration = Duration::from_millis(500);
 /// Largest number of cached SKUs. The cache is emptied when it is full.
 const MAX_SKUS: usize = 10_000;
 
-/// Cache of variant statuses by SKU, so that a popular product does not need a catalog query for each reservation. Only variants that
-/// are for sale are cached, so that one can be sold as soon as it is created, enabled or activated.
+/// Cache of variant statuses by SKU, so that a popular product does not need a catalog query for
+/// each reservation. Only variants that are for sale are cached, so that one can be sold as soon as
+/// it is created, enabled or activated.
 #[derive(Debug)]
 pub struct StatusCache {
     clock: Clock,

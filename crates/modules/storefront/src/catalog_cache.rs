@@ -37,12 +37,14 @@ use tables::TableCache;
 use views::EncodedInputs;
 pub use written::Written;
 
-/// Topic in the change feed of entries that an operator removes. The key is the id of a product, or [`ALL`].
+/// Topic in the change feed of entries that an operator removes. The key is the id of a product, or
+/// [`ALL`].
 pub(crate) const PURGE: &str = "cache";
 pub(crate) const ALL: &str = "*";
 /// Share of the memory that lists get, and slugs too: one part of this number.
 const SMALL_SHARE: u64 = 8;
-/// Room for the single entry with all markets or all locales. Its content is not weighed, because it must always fit.
+/// Room for the single entry with all markets or all locales. Its content is not weighed, because
+/// it must always fit.
 const TABLE_BYTES: u64 = 4096;
 
 /// Requirement of a reader.
@@ -72,13 +74,14 @@ impl Freshness {
     }
 }
 
-/// A product page as its JSON document. A cache has only the shopper's view, also of a product that shoppers cannot see.
+/// A product page as its JSON document. A cache has only the shopper's view, also of a product that
+/// shoppers cannot see.
 #[derive(Clone, Debug)]
 pub struct CachedProduct {
     /// The JSON document.
     pub json: Bytes,
-    /// [`body_hash`] of the document. Unlike the revision, it also changes with the availability, the breadcrumbs, and a manual change in
-    /// the database.
+    /// [`body_hash`] of the document. Unlike the revision, it also changes with the availability,
+    /// the breadcrumbs, and a manual change in the database.
     pub hash: u64,
     /// Id of the product.
     pub id: Uuid,
@@ -174,7 +177,8 @@ pub enum ListKey {
 enum PageKey {
     /// The shop's own page of a product.
     Shop(Uuid),
-    /// A page that is [computed](CatalogCache::view) from the shop's, with the hashes of that page, its [`ViewInputs`] and the context.
+    /// A page that is [computed](CatalogCache::view) from the shop's, with the hashes of that page,
+    /// its [`ViewInputs`] and the context.
     View([u64; 3]),
 }
 
@@ -205,7 +209,8 @@ pub struct CatalogCache {
 }
 
 impl CatalogCache {
-    /// Creates an empty cache with the shop's settings. All reads use the database until [`CatalogCache::follow`] runs.
+    /// Creates an empty cache with the shop's settings. All reads use the database until
+    /// [`CatalogCache::follow`] runs.
     ///
     /// # Errors
     /// If an address in `cache.redis_urls` is invalid.
@@ -229,7 +234,8 @@ impl CatalogCache {
         ))
     }
 
-    /// Creates an empty cache for the catalog of `host`. `entropy` is not used for secrets. `redis` needs PostgreSQL.
+    /// Creates an empty cache for the catalog of `host`. `entropy` is not used for secrets. `redis`
+    /// needs PostgreSQL.
     pub fn new(
         host: &Host,
         catalog: Catalog,
@@ -250,7 +256,8 @@ impl CatalogCache {
             max_bytes,
             ttl: Duration::from_secs(config.ttl_seconds),
             max_outdated,
-            // The guard must be the first limit that a load meets, because only its queues are fair and shed load.
+            // The guard must be the first limit that a load meets, because only its queues are fair
+            // and shed load.
             max_loads: host.http.max_in_flight,
         };
         let clock = store.clock();
@@ -315,7 +322,8 @@ impl CatalogCache {
         }
     }
 
-    /// Removes a product and all lists, or everything, from the caches of all servers. They learn of it through the change feed.
+    /// Removes a product and all lists, or everything, from the caches of all servers. They learn
+    /// of it through the change feed.
     pub async fn purge(store: &Store, id: Option<Uuid>) -> Result<(), StoreError> {
         let purge = Change {
             topic: PURGE.into(),
@@ -335,8 +343,9 @@ impl CatalogCache {
         Self::purge(store, Some(Uuid::nil())).await
     }
 
-    /// Loads the markets, the locales, and the `count` most popular public products with their slugs. Returns the number of products. The
-    /// guard does not limit these loads, because the server does not accept requests yet.
+    /// Loads the markets, the locales, and the `count` most popular public products with their
+    /// slugs. Returns the number of products. The guard does not limit these loads, because the
+    /// server does not accept requests yet.
     pub async fn warm(&self, count: u32) -> Result<u32, Arc<Problem>> {
         self.invalidator.started().await;
         self.warm_table(&self.markets).await?;
@@ -369,10 +378,12 @@ impl CatalogCache {
         self.slugs.warm(&slug, || self.query_id(&slug)).await
     }
 
-    /// Reads a product's page; `None` if it does not exist or is deleted. A load counts against the share of `caller`, or of the server.
+    /// Reads a product's page; `None` if it does not exist or is deleted. A load counts against the
+    /// share of `caller`, or of the server.
     ///
     /// # Errors
-    /// Overload and errors of the database, unless a stale product can replace them. A product with a known change never does.
+    /// Overload and errors of the database, unless a stale product can replace them. A product with
+    /// a known change never does.
     pub async fn product(
         &self,
         id: Uuid,
@@ -380,7 +391,8 @@ impl CatalogCache {
         caller: Option<&Caller>,
     ) -> Result<Cached<Option<Arc<CachedProduct>>>, Problem> {
         self.pending_products.wait(&id).await;
-        // A page with a known change has no entry. One that is merely outdated can only have old breadcrumbs.
+        // A page with a known change has no entry. One that is merely outdated can only have old
+        // breadcrumbs.
         let if_error = (freshness != Freshness::Latest).then_some(Need::Recent);
         let load = || self.load(id, caller);
         let key = PageKey::Shop(id);
@@ -412,7 +424,8 @@ impl CatalogCache {
         Some(found)
     }
 
-    /// Finds the product that has a slug, or else the last one that had it. That product may have been deleted since.
+    /// Finds the product that has a slug, or else the last one that had it. That product may have
+    /// been deleted since.
     ///
     /// # Errors
     /// As for [`CatalogCache::product`].
@@ -423,7 +436,8 @@ impl CatalogCache {
         caller: Option<&Caller>,
     ) -> Result<Cached<Option<Uuid>>, Problem> {
         self.pending_slugs.wait(slug).await;
-        // A slug with a known change has no entry. One that is merely outdated probably still belongs to its product.
+        // A slug with a known change has no entry. One that is merely outdated probably still
+        // belongs to its product.
         let if_error = (freshness != Freshness::Latest).then_some(Need::Recent);
         let load = || self.load_id(slug, caller);
         self.read(&self.slugs, slug, freshness, if_error, load)
@@ -443,7 +457,8 @@ impl CatalogCache {
             .try_get(slug, freshness.need()?, || self.load_id(slug, None))
     }
 
-    /// Reads a list. `load` reads its JSON from the database, and counts against the share of `caller`, or of the server itself.
+    /// Reads a list. `load` reads its JSON from the database, and counts against the share of
+    /// `caller`, or of the server itself.
     ///
     /// # Errors
     /// Overload and the error of `load`, unless a stale list can replace them.
@@ -466,7 +481,8 @@ impl CatalogCache {
         self.read(&self.lists, key, freshness, if_error, load).await
     }
 
-    /// Rejects a request for a list whose load would find no slot. That is much cheaper than starting the load.
+    /// Rejects a request for a list whose load would find no slot. That is much cheaper than
+    /// starting the load.
     pub(crate) fn check_overload(&self, key: &ListKey, caller: &Caller) -> Result<(), Problem> {
         if self.guard.shedder.is_overloaded(Class::Lists) && self.lists.must_load(key) {
             self.guard.check(Class::Lists, caller)?;
@@ -474,8 +490,8 @@ impl CatalogCache {
         Ok(())
     }
 
-    /// Applies all committed changes if the feed can be read. Call it before a write is rejected because of the current state of a
-    /// product, so that the client can read this state.
+    /// Applies all committed changes if the feed can be read. Call it before a write is rejected
+    /// because of the current state of a product, so that the client can read this state.
     pub async fn catch_up(&self) {
         let _cached_entries_stay_usable = self.invalidator.catch_up().await;
     }

@@ -42,7 +42,8 @@ impl Storefront {
         })
     }
 
-    /// Starts the task that keeps the cache up to date, and loads popular products. Until then all reads use the database.
+    /// Starts the task that keeps the cache up to date, and loads popular products. Until then all
+    /// reads use the database.
     ///
     /// # Errors
     /// If the cache would be larger than the memory of this machine.
@@ -50,8 +51,8 @@ impl Storefront {
         tasks::cache::start(self.shop.host(), &self.cache, &self.shop.settings().cache).await
     }
 
-    /// Counts a view. It changes neither the version of the product nor the cache. With `read-only` the view is dropped, because a
-    /// storefront could do nothing about an error.
+    /// Counts a view. It changes neither the version of the product nor the cache. With `read-only`
+    /// the view is dropped, because a storefront could do nothing about an error.
     pub(crate) async fn count_view(&self, view: View) -> Result<(), ShopError> {
         if self.shop.check_writable().is_err() {
             return Ok(());
@@ -66,7 +67,8 @@ impl Module for Storefront {
         crate::routes::all()
     }
 
-    /// Also those of `inventory`, `images` and `merchant`, which share one error type with the storefront.
+    /// Also those of `inventory`, `images` and `merchant`, which share one error type with the
+    /// storefront.
     fn problems() -> &'static [ProblemKind] {
         ShopProblem::ALL
     }

@@ -108,7 +108,8 @@ impl ProductPage {
         }
     }
 
-    /// Turns the shopper's page into that of a market, a locale or both; `None` if nothing is for sale in that market.
+    /// Turns the shopper's page into that of a market, a locale or both; `None` if nothing is for
+    /// sale in that market.
     pub(crate) fn into_view(
         mut self,
         context: ViewContext<'_>,

@@ -1,4 +1,5 @@
-//! The search indexes of a server. Background tasks feed them from the change feed, so that writes never wait for them.
+//! The search indexes of a server. Background tasks feed them from the change feed, so that writes
+//! never wait for them.
 
 mod bundles;
 mod categories;
@@ -42,7 +43,8 @@ pub(crate) use self::rules::parse_rule;
 
 /// Purpose of the key for cursors.
 const CURSOR_CONTEXT: &str = "stanchion 2026-12 search cursor check";
-/// Time for which a starting server, and then each search, waits for the first index. A small catalog needs less.
+/// Time for which a starting server, and then each search, waits for the first index. A small
+/// catalog needs less.
 const FIRST_INDEX: Duration = Duration::from_secs(3);
 
 /// The market and the locale that a caller has asked for.
@@ -112,7 +114,8 @@ pub(crate) struct Index {
     /// Whether a search has failed. All states of one index share it.
     is_damaged: Arc<AtomicBool>,
     pub(crate) categories: Arc<Categories>,
-    /// The shop's currency, so that a search needs no database. It is empty until the shop has one, and with it a product.
+    /// The shop's currency, so that a search needs no database. It is empty until the shop has one,
+    /// and with it a product.
     currency: String,
     markets: Markets,
     locales: Locales,
@@ -127,7 +130,8 @@ impl Found {
         }
     }
 
-    /// Builds the item of each hit. A damaged one fails them all, because a page without it would contradict its total.
+    /// Builds the item of each hit. A damaged one fails them all, because a page without it would
+    /// contradict its total.
     pub(crate) fn items<'a>(&'a self, hits: &'a [Hit]) -> Result<Vec<SearchItem<'a>>, ShopError> {
         let index = &self.index;
         let context = ViewContext::new(self.market.as_deref()).with_locale(self.fallbacks.as_ref());
@@ -143,8 +147,9 @@ impl Found {
 }
 
 impl Index {
-    /// Names the language in which a cursor is valid. Another index matches and sorts words differently, so it would skip or repeat
-    /// products if it continued such a search. Other cursors outlast a substitute.
+    /// Names the language in which a cursor is valid. Another index matches and sorts words
+    /// differently, so it would skip or repeat products if it continued such a search. Other
+    /// cursors outlast a substitute.
     fn cursor_locale(&self, requested: &LanguageTag, query: &Query) -> String {
         let uses_words =
             !query.text.is_empty() || matches!(query.sort, Sort::Name | Sort::NameDescending);
@@ -187,7 +192,8 @@ impl Search {
         })))
     }
 
-    /// Starts the task that opens or builds the index and keeps it up to date. Returns when the index is ready, or after three seconds.
+    /// Starts the task that opens or builds the index and keeps it up to date. Returns when the
+    /// index is ready, or after three seconds.
     pub async fn start(&self) {
         let background = &self.0.shop.host().background;
         // Stored texts must also expire after the search was disabled.
@@ -202,14 +208,15 @@ impl Search {
         }
     }
 
-    /// Returns why the server should get no traffic yet: it is building its first index, and another server has one.
+    /// Returns why the server should get no traffic yet: it is building its first index, and
+    /// another server has one.
     pub fn readiness_blocker(&self) -> Option<String> {
         let is_missing = self.0.settings.enabled && !self.0.original.has_index();
         (is_missing && !self.0.is_alone.load(Ordering::Relaxed)).then(|| self.0.original.progress())
     }
 
-    /// Searches for a caller, as fresh as the caller needs it, and within the concurrency limit of searches.
-    /// It also checks that the caller may see the market.
+    /// Searches for a caller, as fresh as the caller needs it, and within the concurrency limit of
+    /// searches. It also checks that the caller may see the market.
     pub(crate) async fn search(
         &self,
         caller: &Caller,
@@ -249,8 +256,9 @@ impl Search {
         })
     }
 
-    /// Searches on a blocking thread, after the position in `cursor`. Also returns the cursor of the next page. `permit` is kept until the
-    /// search ends, even if the caller stops waiting. Categories can be given by key or by slug.
+    /// Searches on a blocking thread, after the position in `cursor`. Also returns the cursor of
+    /// the next page. `permit` is kept until the search ends, even if the caller stops waiting.
+    /// Categories can be given by key or by slug.
     async fn find<P: Send + 'static>(
         &self,
         index: &Arc<Index>,
@@ -260,7 +268,8 @@ impl Search {
     ) -> Result<(Results, Option<String>), ShopError> {
         let shared = Arc::clone(index);
         let cursors = &self.0.cursors;
-        // It is taken before the slugs are resolved, so that a cursor stays valid if its category is renamed or deleted.
+        // It is taken before the slugs are resolved, so that a cursor stays valid if its category
+        // is renamed or deleted.
         let fingerprint = query.fingerprint();
         let after = cursor.map(|text| {
             cursors

@@ -1,4 +1,5 @@
-//! Copies rows between SQLite files: from a database to a backup, and from a backup to a new database.
+//! Copies rows between SQLite files: from a database to a backup, and from a backup to a new
+//! database.
 
 use std::path::Path;
 
@@ -18,7 +19,8 @@ const COPY_OBJECTS: &str = include_str!("copy_objects.sql");
 const OBJECT_KEYS: &str = "SELECT key FROM stanchion_store_objects";
 const DANGLING: &str = include_str!("dangling.sql");
 
-/// Copies all tables from the file with the name `source` to `database`, in one snapshot. Servers can use `source` at the same time.
+/// Copies all tables from the file with the name `source` to `database`, in one snapshot. Servers
+/// can use `source` at the same time.
 pub(super) fn back_up(
     database: Connection,
     source: &Path,
@@ -36,8 +38,9 @@ pub(super) fn back_up(
     Ok(database)
 }
 
-/// Copies the rows of a backup to `database`, whose constraints check them. `source` is untrusted: no name and no SQL of it is part of
-/// a statement. Then migrates `database`, and returns the columns that it does not have, as `TABLE.COLUMN`.
+/// Copies the rows of a backup to `database`, whose constraints check them. `source` is untrusted:
+/// no name and no SQL of it is part of a statement. Then migrates `database`, and returns the
+/// columns that it does not have, as `TABLE.COLUMN`.
 pub(super) fn restore(
     database: &Connection,
     source: &Path,
@@ -94,7 +97,8 @@ fn copy_rows(database: &Connection, found: &[Table], schema: &Schema) -> Result<
     Ok(())
 }
 
-/// Checks the references to rows and to objects. An invalid key could name the `OWNER` of the object store.
+/// Checks the references to rows and to objects. An invalid key could name the `OWNER` of the
+/// object store.
 fn check_references(database: &Connection) -> Result<(), StoreError> {
     let dangling = database.query_row(DANGLING, [], |row| row.get::<_, String>(0));
     let dangling = dangling.optional()?;

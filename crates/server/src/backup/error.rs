@@ -39,7 +39,8 @@ pub enum ArchiveError {
     /// An object is different from the one that was backed up.
     #[error("the backup is damaged: {0} is missing or has the wrong checksum")]
     Damaged(String),
-    /// The database of the backup has the right checksum, but this binary would not have written it.
+    /// The database of the backup has the right checksum, but this binary would not have written
+    /// it.
     #[error("the backup was modified or has invalid data ({0}): restore another backup")]
     Invalid(String),
     /// The API keys of the backup need another secret.
@@ -68,8 +69,8 @@ pub enum ArchiveError {
 }
 
 impl ArchiveError {
-    /// Converts an error of the copy of an untrusted file. Its text can contain names from that file. `release` is the last one that
-    /// migrated the original database.
+    /// Converts an error of the copy of an untrusted file. Its text can contain names from that
+    /// file. `release` is the last one that migrated the original database.
     pub(super) fn invalid(error: StoreError, release: Option<&Release>) -> Self {
         let reason = match error {
             StoreError::Corrupt(reason)
@@ -87,7 +88,8 @@ impl ArchiveError {
         }
     }
 
-    /// Adds the directory to the error of a full disk. `self` is the error of an operation that writes only there.
+    /// Adds the directory to the error of a full disk. `self` is the error of an operation that
+    /// writes only there.
     pub(super) fn in_directory(self, directory: &Path) -> Self {
         let is_full = match &self {
             Self::Store(StoreError::Full(_)) => true,

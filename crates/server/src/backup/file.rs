@@ -14,8 +14,8 @@ const ARCHIVED_OBJECTS: &str = include_str!("archived_objects.sql");
 const CODE: &str = include_str!("code.sql");
 const DROP: &str = "DROP {type} IF EXISTS main.{name}";
 
-/// Creates a file with the schema of `versions`, as far as this binary knows them. Only this process uses the file, and it is incomplete
-/// until [`close`], so that it needs no journal.
+/// Creates a file with the schema of `versions`, as far as this binary knows them. Only this
+/// process uses the file, and it is incomplete until [`close`], so that it needs no journal.
 pub(super) fn create(
     path: &Path,
     schema: &Schema,
@@ -35,7 +35,8 @@ pub(super) fn create(
     Ok(database)
 }
 
-/// Like [`create`], for a new backup. It has no [`code`], and accepts values that only a newer release allows.
+/// Like [`create`], for a new backup. It has no [`code`], and accepts values that only a newer
+/// release allows.
 pub(super) fn create_backup(
     path: &Path,
     schema: &Schema,
@@ -76,7 +77,8 @@ pub(super) fn report_missing(
     Ok(missing)
 }
 
-/// Closes the file and writes it to disk. Only its owner can read it, because it contains the hashes of keys.
+/// Closes the file and writes it to disk. Only its owner can read it, because it contains the
+/// hashes of keys.
 pub(super) fn close(database: Connection, path: &Path) -> Result<(), ArchiveError> {
     database.close().map_err(|(_, error)| error)?;
     std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o600))?;

@@ -1,4 +1,5 @@
-//! The time of the last backup. It is in the database, because the servers that export it share nothing else with a backup.
+//! The time of the last backup. It is in the database, because the servers that export it share
+//! nothing else with a backup.
 
 use stanchion_kernel::Timestamp;
 use stanchion_store::query::Query;

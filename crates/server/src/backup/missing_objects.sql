@@ -1,4 +1,5 @@
--- Originals and published renditions. A worker adds the references of other renditions before it writes them.
+-- Originals and published renditions. A worker adds the references of other renditions before it
+-- writes them.
 SELECT DISTINCT r.key
 FROM stanchion_store_object_references AS r
 LEFT JOIN archived_objects AS a ON a.key = r.key

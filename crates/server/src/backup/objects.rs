@@ -16,8 +16,8 @@ const REMOVE: &str = "DELETE FROM archived_objects WHERE key = ?1";
 /// Number of objects that are copied at the same time.
 const CONCURRENT: usize = 8;
 
-/// Copies the objects with references to the backup, and records their checksums in `database`. Missing and unreadable objects are
-/// skipped.
+/// Copies the objects with references to the backup, and records their checksums in `database`.
+/// Missing and unreadable objects are skipped.
 pub(super) async fn back_up(
     database: &Connection,
     from: &Place,
@@ -54,8 +54,8 @@ pub(super) async fn back_up(
     }
 }
 
-/// Removes the objects of [`Schema::damaged_objects`] from `database` and `counts`. Their files remain, because an operator may be able
-/// to salvage them.
+/// Removes the objects of [`Schema::damaged_objects`] from `database` and `counts`. Their files
+/// remain, because an operator may be able to salvage them.
 pub(super) fn forget_damaged(
     database: &Connection,
     schema: &Schema,
@@ -72,7 +72,8 @@ pub(super) fn forget_damaged(
     Ok(())
 }
 
-/// Copies the objects of a backup to an object store; without one, only checks them. Removes damaged objects from `database`.
+/// Copies the objects of a backup to an object store; without one, only checks them. Removes
+/// damaged objects from `database`.
 pub(super) async fn restore(
     database: &Connection,
     backup: &Archive,
@@ -104,7 +105,8 @@ pub(super) async fn restore(
     }
 }
 
-/// Copies an object unless the target has an intact copy. Returns `false` if it is missing, unreadable or damaged.
+/// Copies an object unless the target has an intact copy. Returns `false` if it is missing,
+/// unreadable or damaged.
 async fn restore_object(
     backup: &Archive,
     key: &str,
@@ -131,7 +133,8 @@ async fn restore_object(
     }
 }
 
-/// Copies an object from `store`. Treats an unreadable object like a missing one, unless the whole object store is unavailable.
+/// Copies an object from `store`. Treats an unreadable object like a missing one, unless the whole
+/// object store is unavailable.
 async fn skip_unreadable(
     store: &Place,
     copy: impl AsyncFn() -> Result<Option<Digest>, ArchiveError>,

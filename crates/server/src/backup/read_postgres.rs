@@ -102,7 +102,8 @@ fn insert(
     Ok(database)
 }
 
-/// Statement that reads the rows with the types of SQLite. New rows of SQLite get their numbers in the order of the ids.
+/// Statement that reads the rows with the types of SQLite. New rows of SQLite get their numbers in
+/// the order of the ids.
 fn read(pair: &Pair) -> String {
     let values: Vec<String> = pair.columns.iter().map(expression).collect();
     let first = pair.columns.iter().take(1);

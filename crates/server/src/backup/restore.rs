@@ -45,10 +45,12 @@ enum Database {
 }
 
 impl Target {
-    /// Checks that the database is empty, and opens the object store like [`Objects::open`](stanchion_store::objects::Objects::open).
+    /// Checks that the database is empty, and opens the object store like
+    /// [`Objects::open`](stanchion_store::objects::Objects::open).
     ///
     /// # Errors
-    /// [`ArchiveError::TargetInUse`] if the SQLite file exists or a server has used the PostgreSQL database, and errors of both.
+    /// [`ArchiveError::TargetInUse`] if the SQLite file exists or a server has used the PostgreSQL
+    /// database, and errors of both.
     pub async fn open(
         config: StoreConfig,
         (clock, entropy): (Clock, Entropy),
@@ -77,8 +79,8 @@ impl Target {
         })
     }
 
-    /// Marks the database as incomplete, so that servers do not present it as an empty shop. The mark is removed with the restored
-    /// data.
+    /// Marks the database as incomplete, so that servers do not present it as an empty shop. The
+    /// mark is removed with the restored data.
     async fn mark(&self, schema: &Schema) -> Result<(), ArchiveError> {
         match &self.database {
             Database::Sqlite(path) => {
@@ -120,7 +122,8 @@ impl Target {
     }
 }
 
-/// Checks that neither a SQLite file nor its log exists. The log of another file would change the restored one.
+/// Checks that neither a SQLite file nor its log exists. The log of another file would change the
+/// restored one.
 fn unused(path: PathBuf) -> Result<PathBuf, ArchiveError> {
     for suffix in ["", "-wal", "-journal"] {
         let mut name = path.clone().into_os_string();
@@ -136,7 +139,8 @@ impl Archive {
     /// Reads the description of a complete backup.
     ///
     /// # Errors
-    /// [`ArchiveError::NoManifest`], [`ArchiveError::Newer`], [`ArchiveError::Incompatible`], or errors of the object store.
+    /// [`ArchiveError::NoManifest`], [`ArchiveError::Newer`], [`ArchiveError::Incompatible`], or
+    /// errors of the object store.
     pub async fn manifest(&self) -> Result<Manifest, ArchiveError> {
         let (store, at) = self.file(MANIFEST).ok_or(ArchiveError::NoManifest)?;
         let text = match store.get(&at).await {
@@ -157,15 +161,18 @@ impl Archive {
         serde_json::from_slice(&text).map_err(damaged)
     }
 
-    /// Restores the database and its objects; without a target, does all other steps as a check. `directory` is used for temporary files.
+    /// Restores the database and its objects; without a target, does all other steps as a check.
+    /// `directory` is used for temporary files.
     ///
-    /// The backup is untrusted. Its rows are copied to a new file with the schema of this binary, which `prepare` can change or reject.
-    /// The restored database has a new identity, and its change feed is empty. Objects that exist in the target are read, and
-    /// replaced if they differ from the backup.
+    /// The backup is untrusted. Its rows are copied to a new file with the schema of this binary,
+    /// which `prepare` can change or reject. The restored database has a new identity, and its
+    /// change feed is empty. Objects that exist in the target are read, and replaced if they differ
+    /// from the backup.
     ///
     /// # Errors
-    /// [`ArchiveError::Damaged`] or [`ArchiveError::Invalid`] for the database, the errors of [`Archive::manifest`], and those of the
-    /// target. Other commands then reject the database with [`StoreError::IncompleteRestore`], and the restore can be repeated.
+    /// [`ArchiveError::Damaged`] or [`ArchiveError::Invalid`] for the database, the errors of
+    /// [`Archive::manifest`], and those of the target. Other commands then reject the database with
+    /// [`StoreError::IncompleteRestore`], and the restore can be repeated.
     pub async fn restore(
         &self,
         target: Option<&Target>,
@@ -205,7 +212,8 @@ impl Archive {
         Ok(manifest)
     }
 
-    /// Creates a file at `path` with the schema of the backup, copies the rows and migrates it. Also returns the unknown columns.
+    /// Creates a file at `path` with the schema of the backup, copies the rows and migrates it.
+    /// Also returns the unknown columns.
     async fn load(
         &self,
         manifest: &Manifest,

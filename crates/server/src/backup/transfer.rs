@@ -22,11 +22,12 @@ const MAX_PARTS: u64 = 9_000;
 /// Number of parts in memory.
 const PARTS: usize = 2;
 
-/// Copies an object; without a target, only reads it. Returns its size and checksum, or `None` if it does not exist.
+/// Copies an object; without a target, only reads it. Returns its size and checksum, or `None` if
+/// it does not exist.
 ///
 /// # Errors
-/// [`ArchiveError::Unreadable`] if the object exists but cannot be read, or [`ArchiveError::Damaged`] if it differs from `expected`. The
-/// target is then not written.
+/// [`ArchiveError::Unreadable`] if the object exists but cannot be read, or
+/// [`ArchiveError::Damaged`] if it differs from `expected`. The target is then not written.
 pub(super) async fn transfer(
     from: &Place,
     to: Option<&Place>,

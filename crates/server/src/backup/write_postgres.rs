@@ -31,7 +31,8 @@ enum Values {
     Bytes(Vec<Option<Vec<u8>>>),
 }
 
-/// Copies all tables in one transaction. `postgres` must have the schema, and must not have been used.
+/// Copies all tables in one transaction. `postgres` must have the schema, and must not have been
+/// used.
 pub(super) async fn copy(
     mut database: Connection,
     postgres: &Postgres,
@@ -72,7 +73,8 @@ pub(super) async fn mark(postgres: &Postgres) -> Result<(), ArchiveError> {
     check_unused(&mut postgres.acquire().await?).await
 }
 
-/// Checks that no server or command has used the database. Migrations and incomplete restores do not count as use.
+/// Checks that no server or command has used the database. Migrations and incomplete restores do
+/// not count as use.
 pub(super) async fn check_unused(postgres: &mut dyn Executor) -> Result<(), ArchiveError> {
     let has_tables = query_scalar::<bool>(HAS_TABLES).fetch_one(&mut *postgres);
     if !has_tables.await.map_err(StoreError::from)? {

@@ -8,9 +8,10 @@ use crate::database;
 
 /// Check the stock ledger and the products for inconsistencies
 ///
-/// Recalculates every stock level from its movements and every reservation from its lines, using one database snapshot and bounded memory.
-/// Also finds oversold units, overdue reservations, stock without a variant, uncounted orders of tracked variants, and unreadable products.
-/// Prints each inconsistency, and exits with 1 if there are any.
+/// Recalculates every stock level from its movements and every reservation from its lines, using
+/// one database snapshot and bounded memory. Also finds oversold units, overdue reservations, stock
+/// without a variant, uncounted orders of tracked variants, and unreadable products. Prints each
+/// inconsistency, and exits with 1 if there are any.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion audit --json")]
 pub(crate) struct Arguments {

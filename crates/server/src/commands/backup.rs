@@ -19,16 +19,17 @@ pub(super) const MAX_UNREADABLE: usize = 100;
 
 /// Back up the database and the images while servers are running
 ///
-/// A backup can be restored to either kind of database, so `stanchion restore` can also move a shop from SQLite to PostgreSQL or back. If
-/// images are missing or damaged in `media.store`, the command prints them and exits with 1. It never migrates the schema, so it can back
-/// up a database from another release. Unreadable products are printed and kept in the backup.
+/// A backup can be restored to either kind of database, so `stanchion restore` can also move a shop
+/// from SQLite to PostgreSQL or back. If images are missing or damaged in `media.store`, the
+/// command prints them and exits with 1. It never migrates the schema, so it can back up a database
+/// from another release. Unreadable products are printed and kept in the backup.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion backup /backups/monday")]
 pub(crate) struct Arguments {
     /// New or empty location: a directory, s3://BUCKET/PREFIX or az://CONTAINER/PREFIX
     location: String,
-    /// Instead of writing a backup, record the time of the one at this location for the backup alert. Run this on the primary after backing
-    /// up a standby
+    /// Instead of writing a backup, record the time of the one at this location for the backup
+    /// alert. Run this on the primary after backing up a standby
     #[arg(long)]
     record: bool,
     /// Print JSON: one line for each missing image, and a summary in the last line
@@ -50,7 +51,8 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     let archive = NewArchive::open(location, &variables, &directory)?;
     let store = database::open_unchanged(session).await?;
     let images = session.config.media.store.reveal();
-    // Opening would create a missing directory, and running servers would then take their outage for deleted images.
+    // Opening would create a missing directory, and running servers would then take their outage
+    // for deleted images.
     if place::directory(images).is_some() && Objects::has_references(&store).await? {
         Objects::probe(images, &variables).await?;
     }

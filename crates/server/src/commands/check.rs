@@ -89,7 +89,8 @@ pub(super) async fn run(session: &Session) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Warns if images will be decoded without a sandbox. Systems other than Linux never have one, and are only used for development.
+/// Warns if images will be decoded without a sandbox. Systems other than Linux never have one, and
+/// are only used for development.
 pub(super) async fn warn_without_sandbox() {
     if cfg!(target_os = "linux")
         && let Err(error) = sandbox::check().await
@@ -152,7 +153,8 @@ fn check_directories(session: &Session) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Reads from both object stores. `serve` would start without them, but a mistyped bucket must not pass a check.
+/// Reads from both object stores. `serve` would start without them, but a mistyped bucket must not
+/// pass a check.
 async fn check_media(session: &Session) -> anyhow::Result<()> {
     let media = &session.config.media;
     let settings = ImageSettings::new(media, session.config.jobs.memory_mb << 20)?;
@@ -195,7 +197,8 @@ fn is_new(url: &str) -> bool {
     place::directory(url).is_some_and(|directory| !Path::new(directory).exists())
 }
 
-/// Connects to all brokers and webhooks. `serve` would start without them, but a wrong password must not pass a check.
+/// Connects to all brokers and webhooks. `serve` would start without them, but a wrong password
+/// must not pass a check.
 async fn check_events(session: &Session) -> anyhow::Result<()> {
     let plan = Plan::new(&session.config.events(job_kinds()), &session.clock)?;
     let mut errors = Vec::new();

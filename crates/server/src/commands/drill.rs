@@ -42,8 +42,8 @@ const TIMEOUT: Duration = Duration::from_mins(3);
 
 /// Inject a fault into a server that runs with --demo, and print the incident
 ///
-/// The server sends normal traffic to itself for 12 minutes. The fault starts once this traffic has run without a fault for 40 seconds, and
-/// ends after five minutes.
+/// The server sends normal traffic to itself for 12 minutes. The fault starts once this traffic has
+/// run without a fault for 40 seconds, and ends after five minutes.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion drill slow-statement")]
 pub(crate) struct Arguments {

@@ -12,9 +12,9 @@ use crate::database;
 
 /// Pause and resume sources and webhooks
 ///
-/// The command sets a switch in the database, and running servers pick it up within a second. During the pause, messages wait in the broker
-/// and events wait in the change feed. After a restore, or a pause longer than `feed.retention_seconds`, subscribers get `feed.gap`
-/// instead.
+/// The command sets a switch in the database, and running servers pick it up within a second.
+/// During the pause, messages wait in the broker and events wait in the change feed. After a
+/// restore, or a pause longer than `feed.retention_seconds`, subscribers get `feed.gap` instead.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion events pause --source uploads")]
 pub(crate) struct Arguments {
@@ -36,7 +36,8 @@ enum Verb {
     /// Pause all sources and webhooks, or a single one
     #[command(after_help = "Example: stanchion events pause --webhook storefront")]
     Pause,
-    /// End the global pause, for example after a restore, or resume one source or webhook, even after `410 Gone`
+    /// End the global pause, for example after a restore, or resume one source or webhook, even
+    /// after `410 Gone`
     #[command(after_help = "Example: stanchion events resume")]
     Resume,
 }

@@ -21,7 +21,8 @@ use crate::database;
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion export > products.ndjson")]
 pub(crate) struct Arguments {
-    /// Output file or pipe; defaults to standard output. A file is replaced only when the export is complete
+    /// Output file or pipe; defaults to standard output. A file is replaced only when the export is
+    /// complete
     #[arg(long, value_name = "FILE")]
     output: Option<PathBuf>,
     /// Output format (defaults to `csv` if the file name ends with .csv, and to `ndjson` otherwise)
@@ -33,7 +34,8 @@ pub(crate) struct Arguments {
 enum Format {
     /// Complete products, one on each line
     Ndjson,
-    /// A file for spreadsheets with one row for each variant, with quantities and without components
+    /// A file for spreadsheets with one row for each variant, with quantities and without
+    /// components
     Csv,
 }
 

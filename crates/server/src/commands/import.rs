@@ -24,12 +24,14 @@ use super::progress::Progress;
 use super::{Session, print, print_json, printable};
 use crate::database;
 
-/// Import products from NDJSON, from Stanchion's CSV format, or from a Shopify or WooCommerce export
+/// Import products from NDJSON, from Stanchion's CSV format, or from a Shopify or WooCommerce
+/// export
 ///
-/// The format is detected from the first bytes. A line with a known id, slug or SKU changes only the fields and variants that it contains.
-/// Any other line creates a product. The report counts variants. Invalid lines are skipped and reported with their line number and the
-/// reason, and the command then exits with 1. Warnings do not affect the exit code. Imports are refused while the switch `read-only` is on
-/// or `imports` is off.
+/// The format is detected from the first bytes. A line with a known id, slug or SKU changes only
+/// the fields and variants that it contains. Any other line creates a product. The report counts
+/// variants. Invalid lines are skipped and reported with their line number and the reason, and the
+/// command then exits with 1. Warnings do not affect the exit code. Imports are refused while the
+/// switch `read-only` is on or `imports` is off.
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: stanchion import products_export.csv --currency EUR --create\n\
@@ -38,7 +40,8 @@ use crate::database;
                   Restore an export: stanchion import --replace products.ndjson"
 )]
 pub(crate) struct Arguments {
-    /// Input file, or - for standard input. Several CSV files, such as the parts of an export, are one import
+    /// Input file, or - for standard input. Several CSV files, such as the parts of an export, are
+    /// one import
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
     /// Create the SQLite database if it does not exist
@@ -47,13 +50,16 @@ pub(crate) struct Arguments {
     /// Print the report without writing anything
     #[arg(long)]
     dry_run: bool,
-    /// Currency of the prices, such as EUR; needed only while the shop has none and the file does not state one
+    /// Currency of the prices, such as EUR; needed only while the shop has none and the file does
+    /// not state one
     #[arg(long, value_name = "CODE")]
     currency: Option<String>,
-    /// CSV: read the file as `stanchion`, `shopify`, `shopify_inventory` or `woocommerce`, instead of detecting its format
+    /// CSV: read the file as `stanchion`, `shopify`, `shopify_inventory` or `woocommerce`, instead
+    /// of detecting its format
     #[arg(long)]
     format: Option<Format>,
-    /// CSV: read a column as a field such as `sku`, `cost` or `attribute:brand`, or `ignore` it; can be repeated
+    /// CSV: read a column as a field such as `sku`, `cost` or `attribute:brand`, or `ignore` it;
+    /// can be repeated
     #[arg(long, value_name = "HEADER=FIELD")]
     map: Vec<MappedColumn>,
     /// CSV: the files have the whole catalog, so list the products and variants that they lack
@@ -62,13 +68,15 @@ pub(crate) struct Arguments {
     /// With --complete: archive the missing products, and disable the missing variants
     #[arg(long, requires = "complete")]
     withdraw: bool,
-    /// CSV: also apply quantities to existing SKUs. An outdated file then overwrites the sales made since it was exported
+    /// CSV: also apply quantities to existing SKUs. An outdated file then overwrites the sales made
+    /// since it was exported
     #[arg(long)]
     set_stock: bool,
     /// Inventory CSV: name of the location in the file that corresponds to `default`
     #[arg(long, value_name = "NAME")]
     default_location: Option<String>,
-    /// NDJSON: treat each line as complete, as in an export; missing fields get their default values, but missing variants stay
+    /// NDJSON: treat each line as complete, as in an export; missing fields get their default
+    /// values, but missing variants stay
     #[arg(long)]
     replace: bool,
     /// NDJSON: accept several lines with the same SKU; the last one wins

@@ -19,14 +19,16 @@ use super::key::parse_lifetime;
 use super::servers::{ServerArguments, Servers};
 use super::{Session, print, print_json, printable};
 
-/// Explain a running server's latest incident, or investigate recorded telemetry or Prometheus metrics
+/// Explain a running server's latest incident, or investigate recorded telemetry or Prometheus
+/// metrics
 ///
 /// The exit code is 0 even if no incident or no cause is found.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion investigate --report incident.html")]
 #[command(group = ArgGroup::new("recorded").args(["files", "prometheus"]).multiple(true).conflicts_with_all(["server", "id", "wait"]))]
 pub(crate) struct Arguments {
-    /// Files or directories with OTLP, Jaeger or Tempo JSON, or CSV with a `time` column and one column for each metric
+    /// Files or directories with OTLP, Jaeger or Tempo JSON, or CSV with a `time` column and one
+    /// column for each metric
     #[arg(value_name = "FILE")]
     files: Vec<PathBuf>,
     /// Read metrics from this Prometheus server. The URL can contain a user and a password

@@ -50,7 +50,8 @@ enum Action {
         group = ArgGroup::new("selection").required(true).args(["id", "queue"]),
     )]
     Cancel(SelectionFlags),
-    /// Run one job now, or requeue the dead letters that match the filters; `--state waiting` selects jobs that are waiting for a retry
+    /// Run one job now, or requeue the dead letters that match the filters; `--state waiting`
+    /// selects jobs that are waiting for a retry
     #[command(
         after_help = "Example: stanchion jobs retry --queue renditions --reason crash --dry-run",
         group = any_selection(),
@@ -320,7 +321,8 @@ async fn discard(jobs: &Jobs, id: JobId, json: bool) -> anyhow::Result<()> {
     }
 }
 
-/// Changes the jobs that match the filters, step by step. Without `json`, it prints them after each step.
+/// Changes the jobs that match the filters, step by step. Without `json`, it prints them after each
+/// step.
 async fn change_all(
     jobs: &Jobs,
     action: cleanup::Action,

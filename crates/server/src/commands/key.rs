@@ -38,10 +38,12 @@ enum Action {
         /// Scopes of the key, separated by commas
         #[arg(long, value_delimiter = ',', required = true)]
         scopes: Vec<Scope>,
-        /// Queues to which the key is limited, separated by commas; by default the key can use all queues
+        /// Queues to which the key is limited, separated by commas; by default the key can use all
+        /// queues
         #[arg(long, value_delimiter = ',')]
         queues: Option<Vec<String>>,
-        /// Rate limits to which the key is restricted, separated by commas; by default the key can use all limits
+        /// Rate limits to which the key is restricted, separated by commas; by default the key can
+        /// use all limits
         #[arg(long, value_delimiter = ',')]
         limits: Option<Vec<String>>,
         /// Lifetime, such as 90s, 15m, 12h or 30d; by default the key does not expire
@@ -62,7 +64,8 @@ enum Action {
         #[arg(long)]
         descendants: bool,
     },
-    /// Switch the database to the configured `auth.secret` after the old one has leaked or been lost; then restart all servers and workers
+    /// Switch the database to the configured `auth.secret` after the old one has leaked or been
+    /// lost; then restart all servers and workers
     #[command(after_help = "Example: stanchion key adopt-secret --revoke-keys")]
     AdoptSecret {
         /// Revoke all API keys, since they cannot work with a new secret; required if any exist

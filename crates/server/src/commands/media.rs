@@ -18,12 +18,14 @@ pub(crate) struct Arguments {
 enum Action {
     /// Make this database the owner of `media.store`, which allows it to delete unused images there
     ///
-    /// Only one database owns an image store. Copies of that database can use the images, but never delete any. Run this command only if
-    /// this database has permanently replaced the owner, and never on a test copy. It refuses to run if one of the owner's servers or
-    /// workers was active in the last two minutes. All existing `ETag` values become invalid.
+    /// Only one database owns an image store. Copies of that database can use the images, but never
+    /// delete any. Run this command only if this database has permanently replaced the owner, and
+    /// never on a test copy. It refuses to run if one of the owner's servers or workers was active
+    /// in the last two minutes. All existing `ETag` values become invalid.
     #[command(after_help = "Example: stanchion media adopt --config stanchion.toml")]
     Adopt {
-        /// Take over the store even if its owner seems active. If the owner is still in use, it will lose images
+        /// Take over the store even if its owner seems active. If the owner is still in use, it
+        /// will lose images
         #[arg(long)]
         force: bool,
     },
@@ -40,9 +42,11 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     session.replicate_at_end(&store);
     let objects = session.config.media.objects(&store)?;
     let previous = objects.take_ownership(if_alive).await?;
-    // A copy of the SQLite file has the incarnation of the original. Its new versions must not match tags of the original.
+    // A copy of the SQLite file has the incarnation of the original. Its new versions must not
+    // match tags of the original.
     store.renew_incarnation().await?;
-    // If PostgreSQL hides the id of its cluster, the name of the owner contains the id that has just changed.
+    // If PostgreSQL hides the id of its cluster, the name of the owner contains the id that has
+    // just changed.
     objects.take_ownership(IfAlive::Force).await?;
     let url = &session.config.media.store;
     print(match previous {

@@ -14,8 +14,8 @@ use super::servers::{self, Response, Servers};
 
 /// Start, end and list time-limited mitigations on running servers
 ///
-/// The server that receives a change passes it on to all others through the database. If the database is unavailable, repeat --server for
-/// each server.
+/// The server that receives a change passes it on to all others through the database. If the
+/// database is unavailable, repeat --server for each server.
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: stanchion mitigate start no-search --disable search --ttl 10m --reason 'slow database'"
@@ -69,13 +69,15 @@ enum Action {
 struct Start {
     /// Name of the mitigation
     name: Name,
-    /// Switch to disable: search, renditions, imports, sort-popular, queue.NAME, source.NAME or webhook.NAME
+    /// Switch to disable: search, renditions, imports, sort-popular, queue.NAME, source.NAME or
+    /// webhook.NAME
     #[arg(long, value_name = "SWITCH", group = "effect")]
     disable: Option<Switch>,
     /// Switch to enable: stale-reads or read-only
     #[arg(long, value_name = "SWITCH", group = "effect")]
     enable: Option<Switch>,
-    /// Requests to limit: class:NAME, 'route:METHOD PATH', client:ADDRESS, keyless:ADDRESS,ADDRESS or key:ID
+    /// Requests to limit: class:NAME, 'route:METHOD PATH', client:ADDRESS, keyless:ADDRESS,ADDRESS
+    /// or key:ID
     #[arg(long, value_name = "SCOPE", group = "effect", requires = "rate")]
     limit: Option<Scope>,
     /// Requests per second that each server admits; 0 rejects all

@@ -2,10 +2,12 @@
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// Files that the process needs besides its connections: databases, images, logs and connections for health checks.
+/// Files that the process needs besides its connections: databases, images, logs and connections
+/// for health checks.
 const OTHER_FILES: u64 = 356;
 
-/// Raises the limit on open files as far as the system allows it. Logs a warning if it is too low for `connections`.
+/// Raises the limit on open files as far as the system allows it. Logs a warning if it is too low
+/// for `connections`.
 pub(super) fn raise_limit(connections: usize) {
     let limit = getrlimit(Resource::Nofile);
     let raised = Rlimit {

@@ -26,7 +26,8 @@ pub(crate) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Add a person, and print the link with which they choose a password or link their company account
+    /// Add a person, and print the link with which they choose a password or link their company
+    /// account
     #[command(
         after_help = "Example: stanchion people invite ada@shop.example --name Ada --role owner"
     )]
@@ -43,19 +44,22 @@ enum Action {
     /// List all people, newest first
     #[command(after_help = "Example: stanchion people list --json")]
     List,
-    /// End a person's password, company account and sessions, and print the link with which they set up a new one
+    /// End a person's password, company account and sessions, and print the link with which they
+    /// set up a new one
     #[command(after_help = "Example: stanchion people reset-password ada@shop.example")]
     ResetPassword {
         /// Email address of the person
         email: String,
     },
-    /// Print a link that signs a person in without a password or the identity provider, for example while the provider is down
+    /// Print a link that signs a person in without a password or the identity provider, for example
+    /// while the provider is down
     #[command(after_help = "Example: stanchion people sign-in-link ada@shop.example")]
     SignInLink {
         /// Email address of the person
         email: String,
     },
-    /// Remove a person and list what they have set up; running servers sign the person out within a second
+    /// Remove a person and list what they have set up; running servers sign the person out within a
+    /// second
     #[command(after_help = "Example: stanchion people delete ada@shop.example")]
     Delete {
         /// Email address of the person

@@ -7,7 +7,8 @@ use stanchion_kernel::Clock;
 /// Interval between progress lines when standard error is not a terminal.
 const LINE_EVERY: Duration = Duration::from_secs(5);
 
-/// Shows the progress of a long command on standard error: a bar on a terminal, otherwise a line at intervals.
+/// Shows the progress of a long command on standard error: a bar on a terminal, otherwise a line at
+/// intervals.
 pub(super) struct Progress {
     bar: Option<ProgressBar>,
     clock: Clock,

@@ -19,12 +19,13 @@ use revived::{End, Revived};
 
 /// Restore a backup to the configured database and `media.store`
 ///
-/// The database must be new: an SQLite file that does not exist, or a PostgreSQL database that no server has used. It need not be the same
-/// kind as the original. If images are missing or damaged, or products are unreadable, the command prints them and exits with 1. Sources
-/// and webhooks stay paused until `stanchion events resume`.
+/// The database must be new: an SQLite file that does not exist, or a PostgreSQL database that no
+/// server has used. It need not be the same kind as the original. If images are missing or damaged,
+/// or products are unreadable, the command prints them and exits with 1. Sources and webhooks stay
+/// paused until `stanchion events resume`.
 ///
-/// A restore brings back API keys and other state that may have been revoked or ended since the backup. The command lists them, and so does
-/// `--check`.
+/// A restore brings back API keys and other state that may have been revoked or ended since the
+/// backup. The command lists them, and so does `--check`.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion restore /backups/monday --config new.toml")]
 pub(crate) struct Arguments {
@@ -33,10 +34,12 @@ pub(crate) struct Arguments {
     /// Verify the whole backup without restoring it
     #[arg(long)]
     check: bool,
-    /// Kinds of restored state to revoke or end, separated by commas (with `keys`, you do not need the backup's `auth.secret`)
+    /// Kinds of restored state to revoke or end, separated by commas (with `keys`, you do not need
+    /// the backup's `auth.secret`)
     #[arg(long, value_name = "STATE", value_delimiter = ',')]
     end: Vec<End>,
-    /// Print JSON: one line for each missing image and each listed item, and a summary in the last line
+    /// Print JSON: one line for each missing image and each listed item, and a summary in the last
+    /// line
     #[arg(long)]
     json: bool,
 }

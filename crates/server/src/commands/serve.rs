@@ -29,17 +29,20 @@ const REVOKE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Start the HTTP server; it runs until Ctrl-C or SIGTERM
 ///
-/// Without a configuration it listens on 127.0.0.1:8080 and uses an SQLite database in ./stanchion-data.
+/// Without a configuration it listens on 127.0.0.1:8080 and uses an SQLite database in
+/// ./stanchion-data.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion serve --demo")]
 pub(crate) struct Arguments {
-    /// Create demo products in an empty catalog, print an admin key for this run, and allow drills and webhooks to this machine
+    /// Create demo products in an empty catalog, print an admin key for this run, and allow drills
+    /// and webhooks to this machine
     #[arg(long)]
     pub(crate) demo: bool,
     /// Address of the API; port 0 picks a free port
     #[arg(long, value_name = "ADDRESS:PORT")]
     pub(crate) listen: Option<String>,
-    /// Check the configuration, the database, the image stores, brokers and webhooks, then print the effective configuration and exit
+    /// Check the configuration, the database, the image stores, brokers and webhooks, then print
+    /// the effective configuration and exit
     #[arg(long)]
     check: bool,
 }
@@ -108,7 +111,8 @@ async fn serve(
         modules.start().await?;
         anyhow::Ok((host, modules, routers, key, owner))
     };
-    // No request has been accepted yet, so a signal ends the start without the delay for load balancers.
+    // No request has been accepted yet, so a signal ends the start without the delay for load
+    // balancers.
     let Some(started) = draining.token().run_until_cancelled(Box::pin(start)).await else {
         return Ok(stop_during_start(opened).await);
     };
@@ -136,7 +140,8 @@ async fn serve(
     Ok(ExitCode::SUCCESS)
 }
 
-/// Revokes the demo key and its descendants, so that lists do not show them as valid. They are useless even if this fails.
+/// Revokes the demo key and its descendants, so that lists do not show them as valid. They are
+/// useless even if this fails.
 async fn revoke_demo_key(keys: &Keys, key: Option<ApiKey>) {
     if let Some(key) = key {
         let _next_demo_revokes_it =
@@ -241,7 +246,8 @@ async fn owner_hint(
     Ok(Some(hint.to_owned()))
 }
 
-/// Shows each listener with its real address. Only the links for a browser use the loopback address in place of an unspecified one.
+/// Shows each listener with its real address. Only the links for a browser use the loopback address
+/// in place of an unspecified one.
 fn greeting(
     listening: &Listening,
     session: &Session,
@@ -294,7 +300,8 @@ pub(super) fn own_url(server: &HttpConfig) -> String {
     format!("{scheme}://{}", reachable(server.listen))
 }
 
-/// Address of a listener for clients on this machine: loopback if the listener has an unspecified address.
+/// Address of a listener for clients on this machine: loopback if the listener has an unspecified
+/// address.
 pub(super) fn reachable(address: SocketAddr) -> SocketAddr {
     let ip = match address.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => IpAddr::V4(Ipv4Addr::LOCALHOST),

@@ -152,7 +152,8 @@ impl Servers {
     }
 }
 
-/// Prepares a client for a server. `is_own` means that it runs on this machine, with this configuration.
+/// Prepares a client for a server. `is_own` means that it runs on this machine, with this
+/// configuration.
 pub(super) fn client(url: &str, is_own: bool) -> ClientBuilder {
     if is_own {
         // The certificate has the public name of the server, and not its address on this machine.

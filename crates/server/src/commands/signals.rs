@@ -10,7 +10,8 @@ use tokio_util::sync::CancellationToken;
 
 /// The exit code that shells expect after an interrupt.
 const INTERRUPTED: u8 = 130;
-/// Time for the end of an interrupted command. It can be blocked, for example by a reader of its output.
+/// Time for the end of an interrupted command. It can be blocked, for example by a reader of its
+/// output.
 const END_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Effect of a second signal.
@@ -22,7 +23,8 @@ pub(super) enum SecondSignal {
     Ignored,
 }
 
-/// Returns a token that is cancelled immediately after SIGINT, and `delay` after SIGTERM. `draining` begins with either signal.
+/// Returns a token that is cancelled immediately after SIGINT, and `delay` after SIGTERM.
+/// `draining` begins with either signal.
 pub(super) fn stop_on_signals(
     second: SecondSignal,
     draining: Draining,
@@ -51,7 +53,8 @@ pub(super) fn stop_on_signals(
     Ok(stop)
 }
 
-/// Runs a command until a signal. The command is then dropped, so that it removes its temporary files.
+/// Runs a command until a signal. The command is then dropped, so that it removes its temporary
+/// files.
 pub(crate) async fn until_signal(
     command: impl Future<Output = anyhow::Result<ExitCode>>,
 ) -> anyhow::Result<ExitCode> {
@@ -66,7 +69,8 @@ pub(crate) async fn until_signal(
     result.unwrap_or_else(|| Ok(ExitCode::from(INTERRUPTED)))
 }
 
-/// Ends a server or a worker whose start a signal has interrupted. `host` is `None` if the start had not got that far.
+/// Ends a server or a worker whose start a signal has interrupted. `host` is `None` if the start
+/// had not got that far.
 pub(super) async fn stop_during_start(host: Option<Host>) -> ExitCode {
     if let Some(host) = host {
         host.close().await;

@@ -6,7 +6,8 @@ use tabwriter::TabWriter;
 
 use super::printable;
 
-/// Returns one line for each row, with at least two spaces between columns. Control characters are removed from the cells.
+/// Returns one line for each row, with at least two spaces between columns. Control characters are
+/// removed from the cells.
 pub(super) fn lines<const N: usize>(rows: impl IntoIterator<Item = [String; N]>) -> Vec<String> {
     let mut table = TabWriter::new(Vec::new());
     for row in rows {

@@ -28,8 +28,8 @@ const MAX_WORKERS: i64 = 256;
 
 /// Run jobs without an HTTP API, until Ctrl-C or SIGTERM
 ///
-/// By default, jobs run in this process. With --max, the command starts a supervisor, which scales the number of worker processes with the
-/// load.
+/// By default, jobs run in this process. With --max, the command starts a supervisor, which scales
+/// the number of worker processes with the load.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion work --min 1 --max 8 --metrics-listen 127.0.0.1:9100")]
 pub(crate) struct Arguments {
@@ -40,7 +40,8 @@ pub(crate) struct Arguments {
     /// Maximum number of worker processes; without it, jobs run in this process
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=MAX_WORKERS))]
     max: Option<u32>,
-    /// Address of /metrics, /healthz and /readyz; a supervisor's workers use the ports after this one
+    /// Address of /metrics, /healthz and /readyz; a supervisor's workers use the ports after this
+    /// one
     #[arg(long, value_name = "ADDRESS:PORT")]
     pub(crate) metrics_listen: Option<SocketAddr>,
     /// Process id of the supervisor
@@ -105,7 +106,8 @@ pub(crate) async fn run(
     Ok(ExitCode::SUCCESS)
 }
 
-/// Opens the database and the modules. `opened` gets the host as soon as it exists, so that it can be closed after a signal.
+/// Opens the database and the modules. `opened` gets the host as soon as it exists, so that it can
+/// be closed after a signal.
 async fn start(
     session: &Session,
     telemetry: &Telemetry,

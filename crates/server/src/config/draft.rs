@@ -7,7 +7,8 @@ use toml::{Table, Value};
 use super::error::{ConfigError, Finding};
 use super::{Config, conflicts, environment, file, key, limits, value};
 
-/// The settings of all layers. A later layer overrides an earlier one; [`Draft::finish`] checks the result.
+/// The settings of all layers. A later layer overrides an earlier one; [`Draft::finish`] checks the
+/// result.
 #[derive(Debug, Default)]
 pub struct Draft {
     /// Value and origin of each key that is set.

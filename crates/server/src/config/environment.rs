@@ -5,10 +5,12 @@ use stanchion_kernel::settings::{CREDENTIALS, Kind, read_secret_file};
 use super::draft::Draft;
 use super::{key, keys};
 
-/// Reads the variables `STANCHION_SECTION__KEY`, and the files in `STANCHION_SECTION__KEY_FILE`. An empty variable counts as not set.
+/// Reads the variables `STANCHION_SECTION__KEY`, and the files in `STANCHION_SECTION__KEY_FILE`. An
+/// empty variable counts as not set.
 ///
-/// Other variables with this prefix are ignored, because Kubernetes sets `STANCHION_PORT` for a service named `stanchion`.
-/// A key with a single underscore after its section is an error. The files of [`CREDENTIALS`] are only checked.
+/// Other variables with this prefix are ignored, because Kubernetes sets `STANCHION_PORT` for a
+/// service named `stanchion`. A key with a single underscore after its section is an error. The
+/// files of [`CREDENTIALS`] are only checked.
 pub(super) fn read(variables: impl IntoIterator<Item = (String, String)>, draft: &mut Draft) {
     let mut variables: BTreeMap<_, _> = variables.into_iter().collect();
     variables.retain(|_, text| !text.trim().is_empty());
@@ -53,8 +55,9 @@ fn with_two_underscores(variable: &str) -> Option<String> {
     names.find(|name| name.replace("__", "_") == variable)
 }
 
-/// Reads the value of a variable from a file. Only keys whose values are never printed in full can have one: the contents of
-/// `STANCHION_SERVER__TLS_KEY_FILE` would be taken for a path, and appear in an error.
+/// Reads the value of a variable from a file. Only keys whose values are never printed in full can
+/// have one: the contents of `STANCHION_SERVER__TLS_KEY_FILE` would be taken for a path, and appear
+/// in an error.
 fn read_file(variable: &str, path: &str) -> Result<String, String> {
     let text = read_secret_file(path);
     match key_name(variable).and_then(|name| Some(&key(&name)?.kind)) {

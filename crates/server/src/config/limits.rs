@@ -14,7 +14,8 @@ const NAMES: &[&str] = &[
 /// Last part of the route `POST /v1/limits/check`, which is not a valid name.
 const RESERVED: &str = "check";
 
-/// Returns an error message for each problem of the limits, with the number and the name of the limit.
+/// Returns an error message for each problem of the limits, with the number and the name of the
+/// limit.
 pub(super) fn limit_errors(tables: &[toml::Table]) -> Vec<String> {
     let mut errors = Vec::new();
     let mut entries: Vec<LimitEntry> = Vec::new();

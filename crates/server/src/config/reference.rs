@@ -2,7 +2,8 @@
 
 use super::{Config, keys};
 
-/// Markdown tables of all keys, one for each section: default, environment variable, values and documentation.
+/// Markdown tables of all keys, one for each section: default, environment variable, values and
+/// documentation.
 pub fn markdown() -> String {
     let defaults = Config {
         sources: [("NAME".to_owned(), Default::default())].into(),

@@ -1,9 +1,11 @@
-//! Timeouts of dependencies must be shorter than the timeout of a request. Otherwise the request ends first, without the cause.
+//! Timeouts of dependencies must be shorter than the timeout of a request. Otherwise the request
+//! ends first, without the cause.
 
 use super::{Config, Finding};
 
 impl Config {
-    /// Shortens the timeouts that do not fit into `server.request_timeout_ms`, and adds a warning for each of them.
+    /// Shortens the timeouts that do not fit into `server.request_timeout_ms`, and adds a warning
+    /// for each of them.
     pub fn fit_timeouts(&mut self) {
         let request_ms = self.server.request_timeout_ms;
         let database = &mut self.database;

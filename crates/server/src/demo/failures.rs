@@ -1,7 +1,8 @@
-//! A job and a webhook that succeed after failed attempts, so that the console has failures to show but nothing to warn about.
+//! A job and a webhook that succeed after failed attempts, so that the console has failures to show
+//! but nothing to warn about.
 //!
-//! They come from real requests to the router, once for each database. If the server stops before both are complete, its
-//! next start adds them. Neither causes work during a drill.
+//! They come from real requests to the router, once for each database. If the server stops before
+//! both are complete, its next start adds them. Neither causes work during a drill.
 
 use anyhow::ensure;
 use axum::Router;

@@ -33,7 +33,8 @@ const UNFINISHED: &str = "demo-unfinished";
 const MARKET: &str = "ca";
 /// Number of products in a transaction.
 const BATCH: usize = 500;
-/// One of this number of products has views. It is prime, so that they belong to different categories.
+/// One of this number of products has views. It is prime, so that they belong to different
+/// categories.
 const VIEWED: usize = 23;
 /// Number of views of the most popular product.
 const MAX_VIEWS: usize = 200;
@@ -48,10 +49,12 @@ const STORE: &str = "store";
 /// Number of keys in one query.
 const KEYS: u32 = 200;
 
-/// Fills an empty catalog or continues an interrupted fill, and returns a key with all scopes that only this process accepts. The flag
-/// tells whether the [failures](super::failures) still have to be added.
+/// Fills an empty catalog or continues an interrupted fill, and returns a key with all scopes that
+/// only this process accepts. The flag tells whether the [failures](super::failures) still have to
+/// be added.
 ///
-/// The key is created last. So a database with a demo key, even a revoked one, began as a demo and is not filled again.
+/// The key is created last. So a database with a demo key, even a revoked one, began as a demo and
+/// is not filled again.
 pub(crate) async fn prepare(
     store: &Store,
     products: &Products,
@@ -83,7 +86,8 @@ pub(crate) async fn prepare(
     Ok((new_key(keys, scopes_with(marks)).await?, is_unfinished))
 }
 
-/// Notes on the demo's key that the failures have been added, so that the next start does not add them again.
+/// Notes on the demo's key that the failures have been added, so that the next start does not add
+/// them again.
 pub(super) async fn mark_as_finished(store: &Store, key: Uuid) -> Result<(), StoreError> {
     const SET_SCOPES: &str = "UPDATE stanchion_web.keys SET scopes = $1 WHERE id = $2";
     Query::new("demo_finished", SET_SCOPES)
@@ -176,8 +180,9 @@ fn variants_by_serial(products: &[Product]) -> Vec<(&Product, &Variant)> {
     all
 }
 
-/// Returns the document of a product, with its costs and its French texts. Drafts have neither yet, which leaves the report of the
-/// stock's value something to point out, and a translator something to do.
+/// Returns the document of a product, with its costs and its French texts. Drafts have neither yet,
+/// which leaves the report of the stock's value something to point out, and a translator something
+/// to do.
 fn to_document(product: &Product, currency: &str) -> Value {
     let mut document = json!(product);
     document["currency"] = currency.into();
@@ -288,8 +293,9 @@ async fn add_bundle(products: &Products, currency: &str) -> Result<(), ShopError
     }
 }
 
-/// Pretends that the variants and the market are as old as the first delivery, and that the sales have only just begun. A storefront then
-/// has prices to cross out, and the reports find variants that have not sold. No cache or index has read them yet.
+/// Pretends that the variants and the market are as old as the first delivery, and that the sales
+/// have only just begun. A storefront then has prices to cross out, and the reports find variants
+/// that have not sold. No cache or index has read them yet.
 async fn backdate(store: &Store) -> Result<(), StoreError> {
     const PREVIOUS_PRICES: &str = "INSERT INTO stanchion_catalog.former_prices (variant_id, replaced_at, regular_price)
         SELECT id, updated_at, regular_price FROM stanchion_catalog.variants WHERE sale_price IS NOT NULL ON CONFLICT DO NOTHING";
@@ -309,7 +315,8 @@ async fn backdate(store: &Store) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Creates the category tree. The categories of a level are written concurrently, so that they share a commit.
+/// Creates the category tree. The categories of a level are written concurrently, so that they
+/// share a commit.
 async fn add_categories(catalog: &Catalog) -> Result<(), CatalogError> {
     for level in demo::tree() {
         let puts = level
@@ -466,7 +473,8 @@ async fn stock_sku(
     }
 }
 
-/// Counts views of products. The second product has half as many as the first one, and the third product a third.
+/// Counts views of products. The second product has half as many as the first one, and the third
+/// product a third.
 async fn view(shop: &Shop, products: Vec<&Product>) -> anyhow::Result<()> {
     let catalog = shop.catalog();
     let views = ids_of(catalog, products).await?.into_iter().enumerate();

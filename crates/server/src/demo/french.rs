@@ -1,4 +1,5 @@
-//! The demo's second language. A product's French texts are composed of the same properties as its English ones.
+//! The demo's second language. A product's French texts are composed of the same properties as its
+//! English ones.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -45,7 +46,8 @@ pub(super) fn of_category(key: &str) -> Option<Value> {
     Some(json!({TAG: {"name": name}}))
 }
 
-/// Returns the `translations` of a product. The description has only the first sentence of the original.
+/// Returns the `translations` of a product. The description has only the first sentence of the
+/// original.
 pub(super) fn of_product(product: &Product) -> Option<Value> {
     let (name, description) = if product.variants[0].sku == BUNDLE_SKU {
         (

@@ -32,8 +32,8 @@ impl Missing {
 
 /// Adds the images of each demo product, the newest first, because they are on the first page.
 ///
-/// A product gets all its images in one transaction, and changed products are skipped. So an interrupted run continues at the next start,
-/// and deleted images are not added again.
+/// A product gets all its images in one transaction, and changed products are skipped. So an
+/// interrupted run continues at the next start, and deleted images are not added again.
 pub(crate) async fn add(catalog: Catalog, images: Images) {
     match fill(&catalog, &images).await {
         Ok(0) => {}

@@ -1,7 +1,9 @@
-//! Two months of demo orders, so that the reports have something to show. Those of the last day are still waiting to ship.
+//! Two months of demo orders, so that the reports have something to show. Those of the last day are
+//! still waiting to ship.
 //!
-//! The ledger is append-only, so nothing can be backdated afterward. Instead, each step is decided by the stock's own rules as if it were
-//! an earlier time. The orders, their movements and the quantities therefore agree, as `stanchion audit` requires.
+//! The ledger is append-only, so nothing can be backdated afterward. Instead, each step is decided
+//! by the stock's own rules as if it were an earlier time. The orders, their movements and the
+//! quantities therefore agree, as `stanchion audit` requires.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -32,7 +34,8 @@ const FIRST_WAITING: u64 = 1001;
 const RETURNED: u64 = 15;
 /// Number of days from an order to its return.
 const RETURN_DAYS: usize = 6;
-/// An order's id is this UUIDv7 of 2024 plus its number. Fixed ids let an interrupted fill find its orders.
+/// An order's id is this UUIDv7 of 2024 plus its number. Fixed ids let an interrupted fill find its
+/// orders.
 const BASE_ID: u128 = 0x0190_0000_0000_7000_8000_0000_0000_0000;
 
 struct Order {
@@ -40,7 +43,8 @@ struct Order {
     lines: Lines,
 }
 
-/// Delivers [`SKUS`] SKUs, and sells them day by day. It can be repeated, because the stock skips or refuses each step that it has taken.
+/// Delivers [`SKUS`] SKUs, and sells them day by day. It can be repeated, because the stock skips
+/// or refuses each step that it has taken.
 pub(super) async fn add(stock: &Stock, skus: &[&str]) -> Result<(), StockError> {
     let dice = Random(Entropy::seeded(SEED));
     let days = draw_days(&dice, skus)?;
@@ -74,7 +78,8 @@ pub(super) async fn add(stock: &Stock, skus: &[&str]) -> Result<(), StockError> 
     Ok(())
 }
 
-/// Draws the orders of each day, the oldest first. The shop grows from about four orders a day to about eight.
+/// Draws the orders of each day, the oldest first. The shop grows from about four orders a day to
+/// about eight.
 fn draw_days(dice: &Random, skus: &[&str]) -> Result<Vec<Vec<Order>>, Invalid> {
     let mut counts: Vec<u64> = (1..DAYS)
         .map(|day| dice.between(2, 6) + u64::from(day) / 15)
@@ -94,7 +99,8 @@ fn draw_days(dice: &Random, skus: &[&str]) -> Result<Vec<Vec<Order>>, Invalid> {
     Ok(days)
 }
 
-/// Draws one to three units. The first SKUs sell best, and the square skips some of the later ones, which then never sell.
+/// Draws one to three units. The first SKUs sell best, and the square skips some of the later ones,
+/// which then never sell.
 fn draw_lines(dice: &Random, skus: &[&str]) -> Result<Lines, Invalid> {
     let mut quantities = BTreeMap::new();
     for _ in 0..dice.between(1, 3) {
@@ -108,7 +114,8 @@ fn draw_lines(dice: &Random, skus: &[&str]) -> Result<Lines, Invalid> {
     Ok(Lines::new(lines.collect())?)
 }
 
-/// Delivers what the orders need and a few units more, so that the best sellers are about to run out.
+/// Delivers what the orders need and a few units more, so that the best sellers are about to run
+/// out.
 fn deliver(dice: &Random, sku: &str, days: &[Vec<Order>]) -> Action {
     let orders = days.iter().flatten();
     let sold: i64 = orders.map(|order| order.lines.quantity_of(sku)).sum();

@@ -14,7 +14,8 @@ pub(crate) const WORKING: &str = "/demo/webhook";
 /// Path of the receiver that rejects every event.
 pub(crate) const BROKEN: &str = "/demo/broken-webhook";
 
-/// Lets webhooks call this machine, where the receivers and the example shop run. Image downloads have a list of their own.
+/// Lets webhooks call this machine, where the receivers and the example shop run. Image downloads
+/// have a list of their own.
 pub(crate) fn allow_own_machine(config: &mut Config) {
     let mut addresses = vec![
         IpAddr::V4(Ipv4Addr::LOCALHOST),

@@ -67,7 +67,8 @@ async fn hold_locks(drills: &Drills, skus: &[String]) -> anyhow::Result<()> {
     Ok(tx.rollback().await?)
 }
 
-/// Sends concurrent lookups with the key of a crawler, or else concurrent reservations. A rejected sender pauses.
+/// Sends concurrent lookups with the key of a crawler, or else concurrent reservations. A rejected
+/// sender pauses.
 async fn crowd(shop: &Arc<Shop>, crawler: Option<String>) {
     let mut senders = JoinSet::new();
     for first in 0..CONCURRENT_REQUESTS {

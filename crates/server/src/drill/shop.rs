@@ -23,7 +23,8 @@ use super::Drills;
 /// Number of products that visitors read, and number of products that they buy.
 const PRODUCTS: usize = 20;
 pub(super) const BESTSELLERS: usize = 4;
-/// Lifetime of the key of the shop. Each request extends the traffic, so the key is revoked at its end.
+/// Lifetime of the key of the shop. Each request extends the traffic, so the key is revoked at its
+/// end.
 const KEY_LIFE: Duration = Duration::from_hours(24);
 const MAX_OPEN_REQUESTS: usize = 500;
 const MAX_RESPONSE_BYTES: usize = 16 << 20;
@@ -177,8 +178,9 @@ impl Shop {
         .await;
     }
 
-    /// Looks up half of the products by SKU, the most popular first. A further SKU with the number makes each lookup a miss of the cache,
-    /// and the order gives an operator a feature to turn off.
+    /// Looks up half of the products by SKU, the most popular first. A further SKU with the number
+    /// makes each lookup a miss of the cache, and the order gives an operator a feature to turn
+    /// off.
     pub(super) async fn look_up(&self, sender: Sender<'_>, number: usize) -> Option<Bytes> {
         let skus = self.skus[..PRODUCTS / 2].join("&sku=");
         let unique = self.first_lookup + number;
@@ -207,7 +209,8 @@ impl Shop {
         serde_json::from_slice(&response.unwrap_or_default()).unwrap_or_default()
     }
 
-    /// Sends a `POST` with a body, or a `GET`. Returns `None` after an error other than insufficient stock.
+    /// Sends a `POST` with a body, or a `GET`. Returns `None` after an error other than
+    /// insufficient stock.
     async fn send(&self, sender: Sender<'_>, path: &str, body: Option<Value>) -> Option<Bytes> {
         let request = if body.is_some() {
             Request::post(path)

@@ -381,7 +381,8 @@ async fn only_entries_older_than_the_retention_are_deleted(shop: Shop) {
     eventually("the old entry is deleted", SOON, is_pruned).await;
 }
 
-/// Without the lock, the second entry would be visible first, and a reader's cursor would pass the place of the first one.
+/// Without the lock, the second entry would be visible first, and a reader's cursor would pass the
+/// place of the first one.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_reader_misses_no_entry_that_commits_late_on_postgres() {

@@ -44,7 +44,8 @@ impl Feed {
         self.request(query).fetch().ok().await
     }
 
-    /// The timeout is shorter than the default wait, so a request fails if a change does not wake it.
+    /// The timeout is shorter than the default wait, so a request fails if a change does not wake
+    /// it.
     fn request(&self, query: &str) -> RequestBuilder {
         let path = format!("/v1/changes?{query}");
         self.world.get_as(&self.consumer, &path).timeout(SOON)

@@ -80,7 +80,8 @@ fn no_schema_has_the_suffix_of_an_internal_type() {
     }
 }
 
-/// Returns the object schemas that a part of each operation contains or refers to, with the name of their component or route.
+/// Returns the object schemas that a part of each operation contains or refers to, with the name of
+/// their component or route.
 fn objects_in<'a>(document: &'a Value, part: &str) -> Vec<(String, &'a Value)> {
     let mut pending: Vec<_> = operations(document)
         .into_iter()

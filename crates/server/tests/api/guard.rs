@@ -366,7 +366,8 @@ async fn cached_products_and_sales_are_served_while_all_queues_are_full() {
             json!({"delta": 1, "reason": "delivery"}),
         )
     };
-    // The delivery purges the page a moment later, and that must not happen once the queues are full.
+    // The delivery purges the page a moment later, and that must not happen once the queues are
+    // full.
     eventually("the product is cached", SOON, || is_cached(&world, &path)).await;
     let sold_out = world.visit(&path).read_json().await;
     assert!(deliver().await.status().is_success());

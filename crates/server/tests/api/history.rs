@@ -1,4 +1,5 @@
-//! The history, bulk changes and undo. These servers run no actions in the background, so each test decides when one continues.
+//! The history, bulk changes and undo. These servers run no actions in the background, so each test
+//! decides when one continues.
 
 mod bulk;
 mod category_rules;

@@ -33,7 +33,8 @@ impl NonReadingClient {
 
     /// Sends a GET request with an API key, which can be empty.
     pub(crate) async fn get(&mut self, path: &str, key: &str) {
-        // Entries of the static table: `:method: GET`, `:scheme: http`, `:path`, `:authority` and `authorization`.
+        // Entries of the static table: `:method: GET`, `:scheme: http`, `:path`, `:authority` and
+        // `authorization`.
         let mut block = vec![0x82, 0x86];
         literal(&mut block, &[0x04], path);
         literal(&mut block, &[0x01], "x");

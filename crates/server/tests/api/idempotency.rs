@@ -1,4 +1,5 @@
-//! No route ignores an idempotency key: it honors the header, is safe to repeat without it, or rejects it.
+//! No route ignores an idempotency key: it honors the header, is safe to repeat without it, or
+//! rejects it.
 
 use reqwest::{Method, RequestBuilder};
 use serde_json::{Value, json};

@@ -13,7 +13,8 @@ const FOREIGN: &str =
 /// Messages for an array in place of an object.
 const REJECTIONS: [&str; 2] = ["must be an object", "must be a JSON object"];
 
-/// Returns a value of each JSON type for a schema, and for each of its fields and items. The flag marks an array in place of an object.
+/// Returns a value of each JSON type for a schema, and for each of its fields and items. The flag
+/// marks an array in place of an object.
 fn bodies(document: &Value, schema: &Value) -> Vec<(Value, bool)> {
     if let Some(reference) = schema["$ref"].as_str() {
         return bodies(document, document.pointer(&reference[1..]).unwrap());

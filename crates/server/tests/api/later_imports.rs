@@ -1,4 +1,5 @@
-//! Imports into a catalog that has products already: newer exports, parts of an export, and files with a few columns.
+//! Imports into a catalog that has products already: newer exports, parts of an export, and files
+//! with a few columns.
 
 mod generated;
 
@@ -44,7 +45,8 @@ fn part(name: &str, content: &str) -> String {
     format!("--border\r\ncontent-disposition: form-data; name=\"{name}\"\r\n\r\n{content}\r\n")
 }
 
-/// Returns the lines of the response. The last one is the report, or a problem. A line `---` separates several files.
+/// Returns the lines of the response. The last one is the report, or a problem. A line `---`
+/// separates several files.
 async fn import(shop: &Shop, query: &str, file: &str) -> Vec<Value> {
     let path = format!("/v1/catalog/import?{query}");
     let request = shop.request(Method::POST, &path);
@@ -69,8 +71,9 @@ async fn exported(shop: &Shop, query: &str) -> Vec<Value> {
     text.lines().map(|line| line.parse().unwrap()).collect()
 }
 
-/// Returns the variants by SKU, each with its `price`, its `units`, those `at` each location, the `available`, `confirmed` and
-/// `unsellable` ones, its `backorder_limit`, and its `product`. That has the images that imports have `listed`.
+/// Returns the variants by SKU, each with its `price`, its `units`, those `at` each location, the
+/// `available`, `confirmed` and `unsellable` ones, its `backorder_limit`, and its `product`. That
+/// has the images that imports have `listed`.
 async fn read_variants(shop: &Shop) -> BTreeMap<String, Value> {
     let complete = exported(shop, "complete=true").await;
     let ids: Vec<Uuid> = complete
@@ -176,7 +179,8 @@ async fn fulfill(shop: &Shop, order: &str) {
     request.fetch().ok().await;
 }
 
-/// Sells and ships the units of a line such as `2 MUG`. With `unshipped` after the SKU, it only confirms them.
+/// Sells and ships the units of a line such as `2 MUG`. With `unshipped` after the SKU, it only
+/// confirms them.
 async fn sell(shop: &Shop, line: &str) {
     let words: Vec<_> = line.split(' ').collect();
     let quantity: i64 = words[0].parse().unwrap();

@@ -14,7 +14,8 @@ use reqwest::Method;
 use serde_json::Value;
 use stanchion_testkit::{ApiClient, Fetch as _};
 
-/// Creates a market or changes some of its fields, however far its rate moves. The shop must have a currency.
+/// Creates a market or changes some of its fields, however far its rate moves. The shop must have a
+/// currency.
 pub(crate) async fn put_market(client: &ApiClient, key: &str, fields: Value) -> Value {
     let path = format!("/v1/markets/{key}");
     let stored = client.request(Method::GET, &path).fetch().await;

@@ -91,7 +91,8 @@ impl Cluster {
         request.json(&json!({"name": name})).fetch().await
     }
 
-    /// Creates an active product with further fields on the first server, and returns its path with the id.
+    /// Creates an active product with further fields on the first server, and returns its path with
+    /// the id.
     async fn create(&self, sku: &str, more: Value) -> String {
         let body = merged(product(sku, "active"), &more);
         let request = self.servers[0].post_as(&self.writer, "/v1/products");

@@ -1,5 +1,6 @@
-//! The round trips to PostgreSQL of each main route, and whether its statements are planned again. Unlike a duration, neither depends on
-//! the machine. Run the tests with `--nocapture` to see every pipeline.
+//! The round trips to PostgreSQL of each main route, and whether its statements are planned again.
+//! Unlike a duration, neither depends on the machine. Run the tests with `--nocapture` to see every
+//! pipeline.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -13,11 +14,13 @@ use stanchion_web::auth::Scope;
 
 use crate::world::{Options, World, daily_quota, open, product};
 
-/// Requests before the measurement. PostgreSQL plans the first six executions on each connection, and a route uses up to four.
+/// Requests before the measurement. PostgreSQL plans the first six executions on each connection,
+/// and a route uses up to four.
 const WARM_UP: usize = 30;
 const MEASURED: usize = 20;
 
-/// A catalog that is large enough to give the planner a choice. Each product has one variant, with the same id.
+/// A catalog that is large enough to give the planner a choice. Each product has one variant, with
+/// the same id.
 const FILL: &str = "
 INSERT INTO stanchion_catalog.shop (id, currency) VALUES (1, 'EUR');
 INSERT INTO stanchion_catalog.categories (key, name, slug, position, description, in_menu, created_at)
@@ -121,7 +124,8 @@ impl MeasuredServer {
         }
     }
 
-    /// Sends numbered requests one after another, and checks the round trips that each needs. Returns the responses.
+    /// Sends numbered requests one after another, and checks the round trips that each needs.
+    /// Returns the responses.
     async fn expect(
         &mut self,
         name: &str,

@@ -11,7 +11,8 @@ use crate::world::{header, merged, product};
 
 const WRONG_TAG: &str = "\"wrong\"";
 
-/// A server with a product that has 5 units, a reservation of one of them, and a limit. All names are `a`.
+/// A server with a product that has 5 units, a reservation of one of them, and a limit. All names
+/// are `a`.
 struct Resources {
     shop: Shop,
     product: String,

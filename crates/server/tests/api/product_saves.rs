@@ -44,7 +44,8 @@ fn new_product(slug: &str, variants: &[Value]) -> Value {
     json!({"name": "Tee", "slug": slug, "categories": ["tops"], "status": "active", "currency": "EUR", "variants": variants})
 }
 
-/// Creates a shirt in the sizes S and M, with 5 units each, and returns the ids of these variants. M is disabled.
+/// Creates a shirt in the sizes S and M, with 5 units each, and returns the ids of these variants.
+/// M is disabled.
 async fn create_tee(shop: &Shop) -> Value {
     let small = json!({"cost": 7, "private_attributes": {"supplier": "Acme"}});
     let medium = json!({"enabled": false, "weight_grams": 180});

@@ -1,5 +1,5 @@
-//! Servers that share products and lists through Redis. Each test has its own PostgreSQL, because values are not shared while
-//! transactions of other tests are running.
+//! Servers that share products and lists through Redis. Each test has its own PostgreSQL, because
+//! values are not shared while transactions of other tests are running.
 
 use std::sync::Arc;
 use std::time::Duration;

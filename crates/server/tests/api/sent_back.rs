@@ -43,7 +43,8 @@ fn resources(document: &Value) -> Vec<&str> {
     resources
 }
 
-/// Returns the fields in the responses to a resource's `GET` and `PUT`, as in `/variants/*/sale/price`.
+/// Returns the fields in the responses to a resource's `GET` and `PUT`, as in
+/// `/variants/*/sale/price`.
 fn response_fields(document: &Value, resource: &str) -> BTreeSet<String> {
     let mut fields = BTreeSet::new();
     for method in ["get", "put"] {
@@ -97,7 +98,8 @@ fn with_field(body: &Value, pointer: &str, name: &str) -> Value {
     body
 }
 
-/// Creates a bundle that is on sale, so that its page has every kind of object that can be written. Returns the path of its variant.
+/// Creates a bundle that is on sale, so that its page has every kind of object that can be written.
+/// Returns the path of its variant.
 async fn create_kit(shop: &Shop) -> String {
     shop.world.product(&shop.key, "LAMP", "active").await;
     // In these maps, the name of a view's marker is ordinary data.

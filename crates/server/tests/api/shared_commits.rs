@@ -1,4 +1,5 @@
-//! Concurrent requests create and edit their products in one transaction, and still get their own results.
+//! Concurrent requests create and edit their products in one transaction, and still get their own
+//! results.
 
 use std::collections::HashSet;
 
@@ -156,7 +157,8 @@ async fn new_prices_share_commits_and_do_not_wait_for_a_locked_variant() {
     assert_eq!(locked.await.unwrap(), StatusCode::OK);
 }
 
-/// Stops each write of a product in its last pipeline, while another session holds the advisory lock 1.
+/// Stops each write of a product in its last pipeline, while another session holds the advisory
+/// lock 1.
 const HOLD_WRITES: &str = "
 CREATE FUNCTION hold() RETURNS trigger LANGUAGE plpgsql SET lock_timeout = 0
     AS 'BEGIN PERFORM pg_advisory_xact_lock(1); RETURN NULL; END';

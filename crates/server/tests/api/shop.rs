@@ -12,7 +12,8 @@ use crate::world::World;
 
 /// A server with an empty catalog. It dereferences to a client with an API key.
 ///
-/// The methods for actions, people and stock are beside their tests, in `history.rs`, `people/shop.rs` and `stock/shop.rs`.
+/// The methods for actions, people and stock are beside their tests, in `history.rs`,
+/// `people/shop.rs` and `stock/shop.rs`.
 pub(crate) struct Shop {
     pub(crate) world: World,
     pub(crate) client: ApiClient,

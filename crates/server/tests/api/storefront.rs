@@ -28,7 +28,8 @@ on_both_databases! {
     a_dry_run_lists_the_first_products_by_sku
 }
 
-/// Creates an active product in `Home/Lamps` whose slug is its SKU, with further fields. Returns its path.
+/// Creates an active product in `Home/Lamps` whose slug is its SKU, with further fields. Returns
+/// its path.
 async fn create(shop: &Shop, sku: &str, fields: Value) -> String {
     let mut new = product(sku, "active");
     new["slug"] = sku.into();

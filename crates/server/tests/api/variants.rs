@@ -29,7 +29,8 @@ fn size(size: &str) -> Value {
     json!({"sku": size, "options": {"Size": size, "Color": "Moss"}, "regular_price": 4999})
 }
 
-/// Creates a shirt in the sizes S, M and L, of which M is disabled, and a cap and a draft. Returns the shirt.
+/// Creates a shirt in the sizes S, M and L, of which M is disabled, and a cap and a draft. Returns
+/// the shirt.
 async fn create_products(shop: &Shop) -> Value {
     let tee = json!({
         "name": "Tee", "slug": "футболка", "description": "Soft cotton.", "status": "active", "categories": ["lamps"],
@@ -210,7 +211,8 @@ async fn a_variant_is_changed_and_deleted_on_its_own(shop: Shop) {
     assert_eq!(page["options"][0]["values"], json!(["S"]));
 }
 
-/// Turns the size M into a secret with units and a photo, and gives S a cost. Returns the texts that would reveal any of this.
+/// Turns the size M into a secret with units and a photo, and gives S a cost. Returns the texts
+/// that would reveal any of this.
 async fn add_secrets(shop: &Shop, tee: &Value) -> Vec<String> {
     let id = id_of(&tee["variants"][1]);
     let variants = json!([

@@ -40,9 +40,11 @@ use tokio_util::sync::CancellationToken;
 pub(crate) const SOON: Duration = Duration::from_secs(10);
 /// Timeout for connections, locks and statements of the database.
 const STORE_TIMEOUT: Duration = Duration::from_secs(60);
-/// Timeout for a request. It is shorter than the server's timeouts, so a test fails if a request wrongly waits for one of them.
+/// Timeout for a request. It is shorter than the server's timeouts, so a test fails if a request
+/// wrongly waits for one of them.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(50);
-/// Timeout for a request that saves thousands of rows, which can take longer than that on a busy machine.
+/// Timeout for a request that saves thousands of rows, which can take longer than that on a busy
+/// machine.
 pub(crate) const BULK_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Name of the migrated database that the tests copy.
@@ -62,7 +64,8 @@ pub(crate) struct Options {
     pub(crate) timeouts: Timeouts,
     /// Kind of the new database.
     pub(crate) kind: DatabaseKind,
-    /// Follows the change feed for API keys, as a real server does. Otherwise each request reads its key.
+    /// Follows the change feed for API keys, as a real server does. Otherwise each request reads
+    /// its key.
     pub(crate) caches_keys: bool,
     pub(crate) database: Option<fn(&mut StoreConfig)>,
     /// Rate limits of routes, with the clock of their buckets.
@@ -176,8 +179,8 @@ impl World {
         Self::at(url, None, options).await
     }
 
-    /// Opens the modules as `stanchion serve` does. Of their background tasks only those of the cache and the search run, so that a test
-    /// decides when jobs run and reservations expire.
+    /// Opens the modules as `stanchion serve` does. Of their background tasks only those of the
+    /// cache and the search run, so that a test decides when jobs run and reservations expire.
     async fn at(url: &str, database: Option<TestDatabase>, options: Options) -> Self {
         let metrics = recorder();
         let media = media(options.rendition_bytes);
@@ -300,7 +303,8 @@ impl Drop for World {
     }
 }
 
-/// Returns a quota of `tokens` a day, in a time zone where it is about noon, so that no test runs into midnight.
+/// Returns a quota of `tokens` a day, in a time zone where it is about noon, so that no test runs
+/// into midnight.
 pub(crate) fn daily_quota(tokens: u64) -> Value {
     let zone = stanchion_testkit::time_zone_at_noon();
     json!({"burst": tokens, "quota": {"period": "day", "time_zone": zone}})

@@ -64,7 +64,8 @@ pub(crate) fn alerts(file: &str) -> Vec<Alert> {
         .collect()
 }
 
-/// Checks that the alerts of a file use only metrics of this `/metrics` response, and that every metric there has a description.
+/// Checks that the alerts of a file use only metrics of this `/metrics` response, and that every
+/// metric there has a description.
 fn assert_metrics_exist(file: &str, exposition: &str) {
     for rest in exposition.split("# TYPE ").skip(1) {
         let (name, _) = rest.split_once(' ').expect("a name");

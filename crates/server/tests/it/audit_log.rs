@@ -46,7 +46,8 @@ async fn read_across_a_restore(original: Site, copy: Site) {
     let backup = backup.to_str().expect("a path");
     original.succeed(&["backup", backup]).await;
 
-    // The backup lacks these changes. No server is running, so the switches are recorded after the next start.
+    // The backup lacks these changes. No server is running, so the switches are recorded after the
+    // next start.
     new_key(original.command(&[]), "ops").await;
     let pause = ["events", "pause", "--author", "grace"];
     original.succeed(&pause).await;

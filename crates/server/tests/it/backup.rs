@@ -107,8 +107,8 @@ fn reserve(server: &Server) -> RequestBuilder {
     request.header("idempotency-key", "cart-1").json(&body)
 }
 
-/// Creates a product with a disabled variant, a linked image, a previous slug and a previous price. Returns the paths of the product, its
-/// image and its price history.
+/// Creates a product with a disabled variant, a linked image, a previous slug and a previous price.
+/// Returns the paths of the product, its image and its price history.
 async fn fill_tent(server: &Server) -> [String; 3] {
     let product = json!({
         "name": "Tent für zwei", "slug": "tent", "categories": ["camping", "Sale/Summer"], "status": "active", "currency": "EUR",
@@ -187,7 +187,8 @@ async fn fill(server: &Server) -> Vec<String> {
     tent.into_iter().chain(paths).collect()
 }
 
-/// Adds a location, a bundle, backorders above their lowered limit, and a short order of a renamed SKU. Returns the paths that show them.
+/// Adds a location, a bundle, backorders above their lowered limit, and a short order of a renamed
+/// SKU. Returns the paths that show them.
 async fn fill_inventory(server: &Server) -> [String; 7] {
     server
         .put(
@@ -236,8 +237,8 @@ async fn fill_inventory(server: &Server) -> [String; 7] {
     .map(|path| format!("/v1/{path}"))
 }
 
-/// Adds a partly shipped order with a damaged return. Its variant then gets another SKU, and a count leaves it short. Returns the paths
-/// that show them.
+/// Adds a partly shipped order with a damaged return. Its variant then gets another SKU, and a
+/// count leaves it short. Returns the paths that show them.
 async fn fill_orders(server: &Server) -> [String; 4] {
     let damaged = json!({"name": "Damaged", "sellable": false});
     server.put("/v1/locations/damaged", damaged).await;

@@ -1,4 +1,5 @@
-//! Bulk changes with faults. Each one raises prices from 1 to 2, so a product that it reaches twice would cost 3.
+//! Bulk changes with faults. Each one raises prices from 1 to 2, so a product that it reaches twice
+//! would cost 3.
 
 use reqwest::Method;
 use serde_json::{Value, json};

@@ -1,4 +1,5 @@
-//! The promises of `docs/compatibility.md`. `compatibility/README.md` describes the sample shop and the recorded releases.
+//! The promises of `docs/compatibility.md`. `compatibility/README.md` describes the sample shop and
+//! the recorded releases.
 
 mod later_schema;
 mod receiver;

@@ -1,5 +1,5 @@
-//! Reservations while servers are killed and connections are lost: the database contains exactly the acknowledged
-//! reservations, each amended exactly once, and no reservation without a request.
+//! Reservations while servers are killed and connections are lost: the database contains exactly
+//! the acknowledged reservations, each amended exactly once, and no reservation without a request.
 
 mod faults;
 mod pair;
@@ -21,7 +21,8 @@ const STORED_ON_POSTGRES: &str = "SELECT r.id, q.key FROM stanchion_stock.reserv
 const STORED_ON_SQLITE: &str =
     "SELECT lower(hex(r.id)), coalesce(q.key, '') FROM stanchion_stock_reservations AS r
     LEFT JOIN stanchion_stock_requests AS q ON replace(q.outcome ->> '$.reserved.id', '-', '') = lower(hex(r.id))";
-/// Number of reservations that were not amended exactly once. Each amendment raises the version, even if it changes no line.
+/// Number of reservations that were not amended exactly once. Each amendment raises the version,
+/// even if it changes no line.
 const NOT_AMENDED_ONCE: &str = "SELECT count(*) FROM stanchion_stock.reservations
     WHERE version <> 2 OR CAST(lines -> 0 ->> 'quantity' AS integer) <> 2";
 /// Number of open connections of servers.

@@ -1,4 +1,5 @@
-//! `serve --demo`. Filling the catalog and drawing its images is expensive, so each test does only the part that it is about.
+//! `serve --demo`. Filling the catalog and drawing its images is expensive, so each test does only
+//! the part that it is about.
 
 use std::collections::HashSet;
 
@@ -29,7 +30,8 @@ fn items(page: &Value) -> &[Value] {
 /// With this setting, the server rejects the demo's first image and then draws no others.
 const NO_IMAGES: (&str, &str) = ("STANCHION_MEDIA__MAX_PIXELS", "1");
 
-/// Starts a whole demo. Only the large form draws its images, which takes much longer than the rest.
+/// Starts a whole demo. Only the large form draws its images, which takes much longer than the
+/// rest.
 async fn start_whole(process: Process) -> Server {
     Server::demo(process.envs(small_or_large(Some(NO_IMAGES), None))).await
 }
@@ -192,7 +194,8 @@ async fn the_demo_has_a_market_a_language_a_category_by_rule_and_sales(server: &
 
 #[tokio::test]
 async fn a_restart_completes_the_images_of_all_colors_and_restores_no_deleted_one() {
-    // The whole demo has so many images that a stop interrupts them. Otherwise two jackets are added during the stop.
+    // The whole demo has so many images that a stop interrupts them. Otherwise two jackets are
+    // added during the stop.
     let is_whole_demo = small_or_large(false, true);
     let jackets: Vec<_> = demo::products(demo::SEED, demo::VARIANTS)
         .filter(|product| product.category() == "outerwear")
@@ -250,7 +253,8 @@ async fn a_restart_repeats_no_order_and_completes_the_failures() {
     second.logs(ADDED_FAILURES).await;
     assert_eq!(count_movements(), movements);
 
-    // A stop in the middle of the failures leaves the mark, a claimed job, and a webhook with the broken receiver.
+    // A stop in the middle of the failures leaves the mark, a claimed job, and a webhook with the
+    // broken receiver.
     let job = json!({"kind": "invoice.send", "queue": "invoices"});
     second.post("/v1/jobs", job).await;
     let claim = json!({"worker": "demo-mailer", "wait_seconds": 10});

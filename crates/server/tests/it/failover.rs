@@ -1,4 +1,5 @@
-//! Failovers to a real standby, under sales, jobs and edits. Everything that a client was told must still be true afterward.
+//! Failovers to a real standby, under sales, jobs and edits. Everything that a client was told must
+//! still be true afterward.
 
 use std::cell::{Cell, RefCell};
 

@@ -20,7 +20,8 @@ async fn create_large(server: &Server, sku: &str) -> Response {
 
 /// Sends more writes to a full database.
 async fn assert_few_errors_are_logged(server: &Server) {
-    // All at once, because the log is limited by time, and a busy machine would spread them over many seconds.
+    // All at once, because the log is limited by time, and a busy machine would spread them over
+    // many seconds.
     let create = async |n| create_large(server, &format!("LATER-{n}")).await.status();
     let statuses = join_all((0..20).map(create)).await;
     let errors = 1 + statuses.iter().filter(|status| **status == 507).count();

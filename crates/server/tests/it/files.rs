@@ -1,4 +1,5 @@
-//! Files that are missing, belong to other applications or are pipes, and the SQLite log after the end of a process.
+//! Files that are missing, belong to other applications or are pipes, and the SQLite log after the
+//! end of a process.
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
@@ -11,7 +12,8 @@ use crate::server::{Server, product, product_lines};
 use crate::site::Site;
 use crate::work::work;
 
-/// Names and contents of all files in a directory, except the index of a log, which contains the locks of readers.
+/// Names and contents of all files in a directory, except the index of a log, which contains the
+/// locks of readers.
 fn contents(directory: &Path) -> BTreeMap<String, Vec<u8>> {
     let entries = std::fs::read_dir(directory).expect("a directory");
     let read = |entry: std::io::Result<std::fs::DirEntry>| {

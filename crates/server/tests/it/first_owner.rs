@@ -17,7 +17,8 @@ const INVITE: [&str; 7] = [
     "people", "invite", EMAIL, "--name", "Ada", "--role", "owner",
 ];
 
-/// Returns `serve` with a pseudo-terminal as its output, and its log in `server.log`. Killing the process kills the server too.
+/// Returns `serve` with a pseudo-terminal as its output, and its log in `server.log`. Killing the
+/// process kills the server too.
 pub(crate) fn in_a_terminal(site: &Site) -> Process {
     let command =
         r#"exec setpriv --pdeathsig KILL "$BINARY" serve --listen 127.0.0.1:0 2>>server.log"#;

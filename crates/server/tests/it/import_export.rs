@@ -5,7 +5,8 @@ use crate::site::Site;
 
 const GOOD: &str = r#"{"sku":"A-1","name":"Tent","description":"","categories":["camping"],"regular_price":1,"currency":"EUR","attributes":{},"status":"active"}"#;
 
-/// Returns the number of products in a file. Even the small form needs more than one batch of an import.
+/// Returns the number of products in a file. Even the small form needs more than one batch of an
+/// import.
 fn product_count() -> usize {
     small_or_large(1_100, data::RETAIL_PRODUCTS)
 }

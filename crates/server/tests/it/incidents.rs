@@ -41,7 +41,8 @@ impl Receiver {
 
     async fn start_on(database: &str, variables: &[(&str, &str)]) -> Self {
         let site = Site::on_sqlite().await;
-        // The key is older than the server, because the change feed removes a new key from the cache for a moment.
+        // The key is older than the server, because the change feed removes a new key from the
+        // cache for a moment.
         let command = || {
             site.command(&[])
                 .on_database(database)
@@ -87,7 +88,8 @@ impl Receiver {
     }
 }
 
-/// Returns requests that became slow `seconds` ago. They continue into the future, so that the shift lasts on a slow machine.
+/// Returns requests that became slow `seconds` ago. They continue into the future, so that the
+/// shift lasts on a slow machine.
 pub(crate) fn shift(seconds: i64) -> Vec<u8> {
     let now = Clock::system().now().as_micros();
     let operation = Operation {

@@ -14,7 +14,8 @@ use crate::process::{Arguments as _, new_key, stanchion, succeed};
 use crate::server::{Server, serve, status};
 use crate::site::Site;
 
-/// Time until another server uses a changed limit. It is usually one or two seconds, and longer on a busy machine.
+/// Time until another server uses a changed limit. It is usually one or two seconds, and longer on
+/// a busy machine.
 const WITHIN: Duration = Duration::from_secs(8);
 const MINUTE: Duration = Duration::from_secs(60);
 

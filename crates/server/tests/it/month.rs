@@ -1,7 +1,8 @@
 //! A month of a shop through the binary, checked against its physical shelves.
 //!
-//! The shop also sells on a marketplace, which reads a SKU only when `quantity.changed` names it. The server is killed in the middle of the
-//! month, and again right after its last sales. No later change could make up for a lost event then.
+//! The shop also sells on a marketplace, which reads a SKU only when `quantity.changed` names it.
+//! The server is killed in the middle of the month, and again right after its last sales. No later
+//! change could make up for a lost event then.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -102,7 +103,8 @@ struct HttpShop<'a> {
     steps: Cell<u64>,
     /// The marketplace's endpoint.
     webhook: Webhook,
-    /// The ids of the events that the marketplace has handled. An old event that is sent again must not hide the loss of a new one.
+    /// The ids of the events that the marketplace has handled. An old event that is sent again must
+    /// not hide the loss of a new one.
     handled_events: RefCell<BTreeSet<String>>,
     /// The marketplace's quantities.
     offers: RefCell<BTreeMap<String, i64>>,

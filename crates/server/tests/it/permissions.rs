@@ -17,7 +17,8 @@ fn set_mode(path: &Path, mode: u32) {
     set_permissions(path, Permissions::from_mode(mode)).expect("our own file");
 }
 
-/// The binary as a user who cannot write a read-only file. The root user loses the capability to do so.
+/// The binary as a user who cannot write a read-only file. The root user loses the capability to do
+/// so.
 pub(crate) fn with_permissions(directory: &Path) -> Process {
     let binary = binary_path();
     let process = if geteuid().is_root() {

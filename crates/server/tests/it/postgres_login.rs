@@ -9,7 +9,8 @@ use stanchion_testkit::{Certificate, Postgres, PostgresOptions, assert_contains,
 use crate::process::{Arguments as _, fail, succeed};
 use crate::site::Site;
 
-/// Starts a server with TLS, a socket in `/tmp`, and the role `shop`, which logs in by this rule of `pg_hba.conf`.
+/// Starts a server with TLS, a socket in `/tmp`, and the role `shop`, which logs in by this rule of
+/// `pg_hba.conf`.
 async fn server_with(rule: &str, client_authority: &str) -> Postgres {
     let postgres = Postgres::start(PostgresOptions {
         tls: true,

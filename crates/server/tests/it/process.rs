@@ -8,7 +8,8 @@ use stanchion_testkit::{
     GENEROUS_TIMEOUTS, Process, Running, Server, server_binary, small_or_large,
 };
 
-/// Timeout for each step. It only ends a test that hangs, so it is long enough for 16 tests at once on two busy cores.
+/// Timeout for each step. It only ends a test that hangs, so it is long enough for 16 tests at once
+/// on two busy cores.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(240);
 
 const MAX_CONNECTIONS: &str = "STANCHION_DATABASE__MAX_CONNECTIONS";
@@ -18,8 +19,8 @@ pub(crate) fn binary_path() -> &'static str {
     server_binary(env!("CARGO_BIN_EXE_stanchion"))
 }
 
-/// The binary with the SQLite database `shop.db` in `directory`, with generous timeouts, and without rate limits or a delay of its
-/// shutdown.
+/// The binary with the SQLite database `shop.db` in `directory`, with generous timeouts, and
+/// without rate limits or a delay of its shutdown.
 pub(crate) fn stanchion(directory: &Path) -> Process {
     configured(Process::new(binary_path()), directory)
 }
@@ -29,7 +30,8 @@ pub(crate) fn configured(process: Process, directory: &Path) -> Process {
     process
         .cwd(directory)
         .envs(GENEROUS_TIMEOUTS)
-        // Nothing listens there, so every test also shows that requests for loopback bypass a proxy.
+        // Nothing listens there, so every test also shows that requests for loopback bypass a
+        // proxy.
         .env("ALL_PROXY", "http://127.0.0.1:1")
         .on_database("sqlite:shop.db")
         .env("STANCHION_LIMITER__ENABLED", "false")
@@ -44,9 +46,11 @@ pub(crate) trait Arguments {
     fn on_database(self, url: impl AsRef<str>) -> Self;
     /// Uses the database at `url`, and creates its tables.
     fn migrating(self, url: impl AsRef<str>) -> Self;
-    /// Uses the timeouts of a new installation, for a test that waits for them or reads the configuration.
+    /// Uses the timeouts of a new installation, for a test that waits for them or reads the
+    /// configuration.
     fn with_default_timeouts(self) -> Self;
-    /// Builds no search index, except in the large form of a test. It is for tests that write a lot and never search.
+    /// Builds no search index, except in the large form of a test. It is for tests that write a lot
+    /// and never search.
     fn without_search(self) -> Self;
 }
 
@@ -57,7 +61,8 @@ impl Arguments for Process {
 
     fn on_database(self, url: impl AsRef<str>) -> Self {
         let is_sqlite = url.as_ref().starts_with("sqlite:");
-        // Each connection to SQLite parses the schema, which is a large part of a short process's work.
+        // Each connection to SQLite parses the schema, which is a large part of a short process's
+        // work.
         let connections = small_or_large(is_sqlite.then_some((MAX_CONNECTIONS, "2")), None);
         self.env("STANCHION_DATABASE__URL", url.as_ref())
             .env_remove(MAX_CONNECTIONS)
@@ -113,7 +118,8 @@ pub(crate) async fn terminate(running: &Running) {
     assert_exit(running, 0).await;
 }
 
-/// Creates an API key with these scopes. The short timeouts that a test has chosen for its server do not apply.
+/// Creates an API key with these scopes. The short timeouts that a test has chosen for its server
+/// do not apply.
 pub(crate) async fn new_key(process: Process, scopes: &str) -> String {
     Server::create_key(process.envs(GENEROUS_TIMEOUTS), scopes).await
 }

@@ -1,4 +1,5 @@
-//! Commands that only read work on a read-only database, and servers and workers start on a standby.
+//! Commands that only read work on a read-only database, and servers and workers start on a
+//! standby.
 
 use std::fs::{Permissions, set_permissions};
 use std::os::unix::fs::PermissionsExt as _;

@@ -86,7 +86,8 @@ impl Balancer {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_rolling_restart_fails_no_request() {
     let site = Site::on_sqlite().await;
-    // The balancer must see a failed check within this delay, even if a busy machine stalls it for seconds.
+    // The balancer must see a failed check within this delay, even if a busy machine stalls it for
+    // seconds.
     let start = || {
         Server::start(
             site.serve()

@@ -8,7 +8,8 @@ use stanchion_testkit::in_repository;
 use crate::alerts::read;
 use crate::dashboard::titles;
 
-/// First words of the commands in the runbook. All other code spans with several words are log lines.
+/// First words of the commands in the runbook. All other code spans with several words are log
+/// lines.
 const COMMANDS: &[&str] = &[
     "curl",
     "journalctl",
@@ -50,7 +51,8 @@ fn sources() -> Vec<String> {
     files
 }
 
-/// The last text in the arguments of a call, without details. `rest` begins after the opening parenthesis.
+/// The last text in the arguments of a call, without details. `rest` begins after the opening
+/// parenthesis.
 fn last_text(rest: &str) -> Option<&str> {
     let mut depth = 1;
     let mut last = None;
@@ -98,7 +100,8 @@ fn no_log_line_contains_a_value_in_debug_form() {
     }
 }
 
-/// `/metrics` takes its `HELP` from the reference, so this covers the metrics that no test makes appear.
+/// `/metrics` takes its `HELP` from the reference, so this covers the metrics that no test makes
+/// appear.
 #[test]
 fn the_reference_lists_exactly_the_metrics_of_the_source() {
     let page = read("docs/metrics.md");

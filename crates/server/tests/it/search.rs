@@ -23,7 +23,8 @@ fn lines(name: &str, count: usize) -> Vec<u8> {
     (0..count).map(line).collect::<String>().into_bytes()
 }
 
-/// Starts a server, and checks its first search as soon as it has an index. `build` is the reason for a new index.
+/// Starts a server, and checks its first search as soon as it has an index. `build` is the reason
+/// for a new index.
 async fn start(process: Process, (text, total): (&str, u32), build: Option<&str>) -> Server {
     let server = Server::start(process).await;
     server.wait_for_status("/v1/search", 200).await;

@@ -34,7 +34,8 @@ impl Server {
         Self(stanchion_testkit::Server::start(process).await)
     }
 
-    /// Starts `process` with a new admin key. Use it instead of a demo, which fills a catalog and draws its images.
+    /// Starts `process` with a new admin key. Use it instead of a demo, which fills a catalog and
+    /// draws its images.
     pub(crate) async fn with_key(process: Process) -> Self {
         let command = process.without_args();
         let server = Self::start(process).await;
@@ -146,7 +147,8 @@ pub(crate) fn product(sku: &str) -> Value {
     })
 }
 
-/// Returns a JPEG image with 800 pixels in each row, which gets all renditions. Its small form has few rows, so it is rendered quickly.
+/// Returns a JPEG image with 800 pixels in each row, which gets all renditions. Its small form has
+/// few rows, so it is rendered quickly.
 pub(crate) fn photo(seed: u64) -> Vec<u8> {
     let draw: fn(u64) -> Vec<u8> =
         small_or_large(strip, |seed| product_image(seed).expect("an image"));

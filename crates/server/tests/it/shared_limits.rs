@@ -39,7 +39,8 @@ async fn check(server: &Server, key: &str, limit: &str, cost: u64) -> (u16, bool
     (status, said["allowed"] == true)
 }
 
-/// Returns the remaining tokens of a limit on a server; `None` if the server does not know the limit yet.
+/// Returns the remaining tokens of a limit on a server; `None` if the server does not know the
+/// limit yet.
 #[cfg(feature = "gossip")]
 async fn remaining(server: &Server, key: &str, limit: &str) -> Option<u64> {
     let asked = server.post_as(key, "/v1/limits/check");

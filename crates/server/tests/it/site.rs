@@ -103,7 +103,8 @@ impl Site {
         Connection::open(self.path().join("shop.db")).expect("a database")
     }
 
-    /// Runs statements like another application. They name tables as in PostgreSQL, such as `stanchion_catalog.products`.
+    /// Runs statements like another application. They name tables as in PostgreSQL, such as
+    /// `stanchion_catalog.products`.
     pub(crate) async fn execute(&self, sql: &str) {
         if let Some(database) = &self.postgres {
             database.psql(sql).await;
@@ -144,8 +145,8 @@ impl Site {
         }
     }
 
-    /// Returns the binary with this configuration file, and creates the directory `inbox` for it. A timeout must be set as a variable,
-    /// because the generous one overrides the file.
+    /// Returns the binary with this configuration file, and creates the directory `inbox` for it. A
+    /// timeout must be set as a variable, because the generous one overrides the file.
     pub(crate) fn configured(&self, config: &str) -> Process {
         self.write("stanchion.toml", config);
         fs::create_dir_all(self.path().join("inbox")).expect("a directory");

@@ -16,7 +16,8 @@ use crate::site::Site;
 /// Requests that a collector received.
 pub(crate) type Received = Arc<Mutex<Vec<Vec<u8>>>>;
 
-/// Starts a fake OTLP collector, which stores the bodies of all exports of spans and returns 200. Returns its URL.
+/// Starts a fake OTLP collector, which stores the bodies of all exports of spans and returns 200.
+/// Returns its URL.
 pub(crate) async fn collector() -> (String, Received) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = listener.local_addr().expect("an address");

@@ -123,7 +123,8 @@ fn prepared_again(connection: &Connection) -> Vec<PathBuf> {
     found
 }
 
-/// Runs a statement twice with different values. Returns how often SQLite prepared it again; `None` if the SQL is invalid.
+/// Runs a statement twice with different values. Returns how often SQLite prepared it again; `None`
+/// if the SQL is invalid.
 fn count(connection: &Connection, sql: &str) -> Option<i32> {
     let mut statement = connection.prepare(sql).ok()?;
     for value in ["1", "other"] {

@@ -107,7 +107,8 @@ async fn a_signal_ends_a_start_that_waits_for_the_database() {
     }
 }
 
-/// The indexing thread never gets through its queue here. During a large build it needs many seconds.
+/// The indexing thread never gets through its queue here. During a large build it needs many
+/// seconds.
 #[tokio::test]
 async fn a_stop_does_not_wait_for_queued_documents_of_the_search_index() {
     let site = Site::on_sqlite().await;

@@ -1,4 +1,5 @@
-//! Tests that need external tools, such as interpreters and compilers. `cargo xtask test --all` runs them.
+//! Tests that need external tools, such as interpreters and compilers. `cargo xtask test --all`
+//! runs them.
 
 mod brokers;
 mod changes;
@@ -27,7 +28,8 @@ fn run(command: &mut Command) -> (bool, String) {
     (ended.status.success(), output)
 }
 
-/// Makes the variants of the server in `directory` 31 days old, so that their next sale has a prior price.
+/// Makes the variants of the server in `directory` 31 days old, so that their next sale has a prior
+/// price.
 fn backdate_variants(directory: &Path) {
     const BACKDATE: &str = "UPDATE stanchion_catalog_variants SET created_at_us = created_at_us - 31 * 86400 * 1000000";
     let database = rusqlite::Connection::open(directory.join("shop.db")).expect("a database");

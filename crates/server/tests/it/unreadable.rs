@@ -1,4 +1,5 @@
-//! Rows that a manual change has made unreadable. They stop nothing else, are reported, and can be repaired.
+//! Rows that a manual change has made unreadable. They stop nothing else, are reported, and can be
+//! repaired.
 
 use reqwest::Method;
 use serde_json::{Value, json};

@@ -1,7 +1,8 @@
-//! Peak memory of the binary for the worst input of each upload route, against the limit in the Kubernetes manifest.
+//! Peak memory of the binary for the worst input of each upload route, against the limit in the
+//! Kubernetes manifest.
 //!
-//! A debug build needs minutes for some of these inputs. Such a test sends a fraction of the input, and multiplies the growth of the
-//! memory instead.
+//! A debug build needs minutes for some of these inputs. Such a test sends a fraction of the input,
+//! and multiplies the growth of the memory instead.
 #![cfg(target_os = "linux")]
 
 use bytes::Bytes;
@@ -24,7 +25,8 @@ const MIB: usize = 1 << 20;
 /// Default of `server.max_streams` and of `server.max_uploads`. Two API keys can use all of them.
 const STREAMS: usize = 16;
 
-/// Returns the number of uploads that a test sends at once, and the factor by which it must multiply their memory.
+/// Returns the number of uploads that a test sends at once, and the factor by which it must
+/// multiply their memory.
 fn streams() -> (usize, u64) {
     small_or_large((STREAMS / 4, 4), (STREAMS, 1))
 }

@@ -7,7 +7,8 @@ use stanchion_testkit::{Process, Running, assert_contains, assert_lacks, eventua
 use crate::process::{DEADLINE, assert_exit, stanchion, succeed, terminate};
 use crate::site::Site;
 
-/// Returns the command of a worker or a supervisor. With the short drain time, a supervisor measures the load every 100 ms.
+/// Returns the command of a worker or a supervisor. With the short drain time, a supervisor
+/// measures the load every 100 ms.
 pub(crate) fn work(directory: &Path) -> Process {
     stanchion(directory)
         .args(["work", "--metrics-listen", "127.0.0.1:0"])

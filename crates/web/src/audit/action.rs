@@ -70,7 +70,8 @@ actions! {
     WebhookDeleted = "webhook.deleted",
     /// A webhook got a new signing secret.
     WebhookSecretRotated = "webhook.secret_rotated",
-    /// A webhook was resumed although its receiver had asked for a pause, and its failed events were sent again.
+    /// A webhook was resumed although its receiver had asked for a pause, and its failed events
+    /// were sent again.
     WebhookResumed = "webhook.resumed",
     /// A webhook's past events were sent again.
     WebhookReplayed = "webhook.replayed",
@@ -106,7 +107,8 @@ impl Action {
     }
 }
 
-/// The actions to list. An unknown name is an error, so that a typo does not look like an empty log.
+/// The actions to list. An unknown name is an error, so that a typo does not look like an empty
+/// log.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(try_from = "String")]
 pub enum ActionFilter {

@@ -13,7 +13,8 @@ use super::Action;
 use crate::caller::Caller;
 
 const INSERT: &str = include_str!("insert.sql");
-/// Length at which ids and names are cut off. A token's subject, for example, is chosen by another system.
+/// Length at which ids and names are cut off. A token's subject, for example, is chosen by another
+/// system.
 const MAX_TEXT_CHARS: usize = 300;
 
 /// Who has made a change, and from where.
@@ -27,7 +28,8 @@ pub struct Actor {
 impl Actor {
     pub(super) const COMMAND_LINE: &str = "command-line";
 
-    /// Someone who runs a command with access to the database. The name is `$USER`, which they can set to anything.
+    /// Someone who runs a command with access to the database. The name is `$USER`, which they can
+    /// set to anything.
     pub fn command_line() -> Self {
         Self {
             id: Self::COMMAND_LINE.to_owned(),
@@ -72,7 +74,8 @@ impl From<Option<&Caller>> for Actor {
     }
 }
 
-/// An entry for [`record`](super::record). It must never hold a secret, because it is kept for long and copied to other systems.
+/// An entry for [`record`](super::record). It must never hold a secret, because it is kept for long
+/// and copied to other systems.
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct Entry {
@@ -126,7 +129,8 @@ impl Entry {
         self
     }
 
-    /// Adds the SHA-256 of a value that could be a secret, in hexadecimal. Someone who knows the value can still find its entries.
+    /// Adds the SHA-256 of a value that could be a secret, in hexadecimal. Someone who knows the
+    /// value can still find its entries.
     pub fn hashed_detail(self, name: &str, value: &str) -> Self {
         let digest = ring::digest::digest(&ring::digest::SHA256, value.as_bytes());
         let bytes = digest.as_ref().iter();
@@ -134,7 +138,8 @@ impl Entry {
         self.detail(name, hex.concat())
     }
 
-    /// Returns the statements of [`record`](super::record), for a domain crate that owns the transaction. It must run them last.
+    /// Returns the statements of [`record`](super::record), for a domain crate that owns the
+    /// transaction. It must run them last.
     pub fn into_queries(self) -> Vec<Query> {
         let insert = Query::new("audit_insert", INSERT)
             .bind(self.occurred_at.map(Timestamp::as_micros))
@@ -145,13 +150,15 @@ impl Entry {
             .bind(self.target)
             .bind(self.target_name)
             .bind(Value::Object(self.details).to_string());
-        // The lock is a statement of its own, so that the insert's snapshot has the entry of the lock's previous holder.
-        // A lock on the table would also make writers wait for autovacuum and for the retention.
+        // The lock is a statement of its own, so that the insert's snapshot has the entry of the
+        // lock's previous holder. A lock on the table would also make writers wait for autovacuum
+        // and for the retention.
         let lock = Query::advisory_lock("audit_lock", "stanchion audit log");
         vec![lock, insert]
     }
 
-    /// Adds the entry to a SQLite file that no server uses, such as a backup that is being restored.
+    /// Adds the entry to a SQLite file that no server uses, such as a backup that is being
+    /// restored.
     pub fn record_offline(self, file: &Connection, now: Timestamp) -> Result<(), StoreError> {
         let values = (
             self.occurred_at.map(Timestamp::as_micros),
@@ -173,7 +180,8 @@ fn address_text(address: IpAddr) -> String {
     address.to_canonical().to_string()
 }
 
-/// Shortens a text, and replaces control characters. PostgreSQL rejects NUL, which would fail the change itself.
+/// Shortens a text, and replaces control characters. PostgreSQL rejects NUL, which would fail the
+/// change itself.
 pub(super) fn storable(text: &str) -> String {
     text.chars()
         .take(MAX_TEXT_CHARS)

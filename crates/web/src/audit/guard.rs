@@ -1,7 +1,8 @@
 //! Entries for switches and mitigations.
 //!
-//! The guard applies a change in memory, and stores it in its own history once the database is available. That history serves as an
-//! outbox: any server moves its new entries to the audit log, exactly once, and the guard never waits for the log's lock.
+//! The guard applies a change in memory, and stores it in its own history once the database is
+//! available. That history serves as an outbox: any server moves its new entries to the audit log,
+//! exactly once, and the guard never waits for the log's lock.
 
 use stanchion_guard::{self as guard, Effect, Mitigations, Origin};
 use stanchion_store::{Store, StoreError};

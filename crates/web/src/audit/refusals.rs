@@ -1,8 +1,8 @@
 //! Counts of failed sign-ins and refused requests.
 //!
-//! Anyone can cause these, so a row for each would let a stranger fill the disk. A server counts them in memory, and one entry names the
-//! most frequent addresses, callers and routes. It has nothing from a request's body or URL, because people type their password into the
-//! wrong field.
+//! Anyone can cause these, so a row for each would let a stranger fill the disk. A server counts
+//! them in memory, and one entry names the most frequent addresses, callers and routes. It has
+//! nothing from a request's body or URL, because people type their password into the wrong field.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -18,7 +18,8 @@ use super::entry::storable;
 use super::{Action, Actor, Entry};
 use crate::caller::Identity;
 
-/// Number of different addresses, callers or routes that are counted. Further ones only add to the total.
+/// Number of different addresses, callers or routes that are counted. Further ones only add to the
+/// total.
 const MAX_COUNTED: usize = 1_000;
 /// Number of them that an entry names.
 const MAX_NAMED: usize = 10;

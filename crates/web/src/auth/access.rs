@@ -2,24 +2,27 @@ use std::fmt;
 
 use super::{Scope, ScopeSet};
 
-/// Required credentials of a route. The router declares them, the middleware enforces them, and the OpenAPI document contains
-/// them.
+/// Required credentials of a route. The router declares them, the middleware enforces them, and the
+/// OpenAPI document contains them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
     /// No credentials.
     Open,
-    /// Credentials with the scope, unless the configuration allows anonymous reads. The route that counts views has this access, too.
+    /// Credentials with the scope, unless the configuration allows anonymous reads. The route that
+    /// counts views has this access, too.
     AnonymousRead(Scope),
     /// Valid credentials with any scopes. They are accepted without the database.
     AnyKey,
     /// Credentials with the scope.
     Key(Scope),
-    /// Credentials with the scope if the request has a forwarding header, and none otherwise. It is for a listener on loopback, which
-    /// only this machine can reach, unless a proxy on this machine passes on the requests of others.
+    /// Credentials with the scope if the request has a forwarding header, and none otherwise. It is
+    /// for a listener on loopback, which only this machine can reach, unless a proxy on this
+    /// machine passes on the requests of others.
     KeyIfForwarded(Scope),
     /// Credentials with one of the scopes. The handler decides what each of them may see.
     Either(Scope, Scope),
-    /// Credentials with the scope `ops`. They are accepted without the database, and have no rate limits.
+    /// Credentials with the scope `ops`. They are accepted without the database, and have no rate
+    /// limits.
     Operator,
 }
 

@@ -17,7 +17,8 @@ pub(crate) enum Bearer<'a> {
     Session(ApiKey),
 }
 
-/// Parses the `Authorization` header. Duplicate headers are invalid, because a proxy could have checked the other one.
+/// Parses the `Authorization` header. Duplicate headers are invalid, because a proxy could have
+/// checked the other one.
 pub(crate) fn read(headers: &HeaderMap) -> Bearer<'_> {
     let mut fields = headers.get_all(AUTHORIZATION).iter();
     let Some(field) = fields.next() else {

@@ -11,7 +11,8 @@ const CAPACITY: usize = 10_000;
 
 /// Networks that have recently sent an unknown API key.
 ///
-/// Without them, anonymous requests could use up the limit of an address and so block the first request of a valid key.
+/// Without them, anonymous requests could use up the limit of an address and so block the first
+/// request of a valid key.
 #[derive(Clone, Debug)]
 pub(super) struct Guesses {
     clock: Clock,

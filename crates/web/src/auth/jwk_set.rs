@@ -17,7 +17,8 @@ pub(crate) enum Algorithm {
     EdDSA,
 }
 
-/// Public keys that verify tokens. Each key has one algorithm, so that a token cannot choose how its signature is verified.
+/// Public keys that verify tokens. Each key has one algorithm, so that a token cannot choose how
+/// its signature is verified.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct KeySet(Vec<VerifyingKey>);
 
@@ -74,7 +75,8 @@ impl KeySet {
         self.0.len()
     }
 
-    /// Finds the key of a token. A token without a `kid` requires that the set has one key of its algorithm.
+    /// Finds the key of a token. A token without a `kid` requires that the set has one key of its
+    /// algorithm.
     pub(crate) fn find(&self, kid: Option<&str>, algorithm: Algorithm) -> Option<&VerifyingKey> {
         let mut matching = self.0.iter().filter(|key| {
             key.algorithm == algorithm && kid.is_none_or(|kid| key.kid.as_deref() == Some(kid))

@@ -19,10 +19,11 @@ const MAX_DOCUMENT_BYTES: usize = 256 * 1024;
 const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time after the start of a reload for which requests wait for its keys.
 const MAX_WAIT: Duration = Duration::from_secs(1);
-/// Shortest pause before an extra reload, which an unknown key id or a failed reload triggers. The pause is a thirtieth of the refresh
-/// interval, within these two bounds.
+/// Shortest pause before an extra reload, which an unknown key id or a failed reload triggers. The
+/// pause is a thirtieth of the refresh interval, within these two bounds.
 const MIN_RELOAD_PAUSE: Duration = Duration::from_secs(1);
-/// Longest pause before an extra reload. Tokens that are signed with a new key can get 503 for this long.
+/// Longest pause before an extra reload. Tokens that are signed with a new key can get 503 for this
+/// long.
 const MAX_RELOAD_PAUSE: Duration = Duration::from_secs(10);
 
 /// Maximum number of requests that wait for a reload. Further requests fail immediately.
@@ -90,7 +91,8 @@ pub enum JwksError {
 }
 
 impl Jwks {
-    /// Loads the keys. A file must be readable. A URL that does not respond is retried later. `dependency` names it in metrics.
+    /// Loads the keys. A file must be readable. A URL that does not respond is retried later.
+    /// `dependency` names it in metrics.
     pub(crate) async fn open(
         source: &str,
         dependency: &'static str,
@@ -131,9 +133,11 @@ impl Jwks {
         }
     }
 
-    /// Finds the key of a token that was issued at `issued`. An unknown key id triggers a reload, at most once per interval.
+    /// Finds the key of a token that was issued at `issued`. An unknown key id triggers a reload,
+    /// at most once per interval.
     ///
-    /// Clients sign their users out if a token is invalid. The result is `None` only if a complete reload began after `issued`.
+    /// Clients sign their users out if a token is invalid. The result is `None` only if a complete
+    /// reload began after `issued`.
     pub(crate) async fn find(
         &self,
         kid: Option<&str>,
@@ -201,8 +205,8 @@ impl Jwks {
         )
     }
 
-    /// Reloads the keys in a task of its own, because a request can be cancelled. Does nothing if a reload is running or ended
-    /// less than `min_age` ago.
+    /// Reloads the keys in a task of its own, because a request can be cancelled. Does nothing if a
+    /// reload is running or ended less than `min_age` ago.
     fn start_reload(&self, min_age: Duration) {
         let now = self.0.clock.monotonic();
         let starts = self.0.reload.send_if_modified(|reload| {
@@ -221,7 +225,8 @@ impl Jwks {
         }
     }
 
-    /// Waits until no reload is running, or until [`MAX_WAIT`] after its start. Returns immediately if too many requests wait.
+    /// Waits until no reload is running, or until [`MAX_WAIT`] after its start. Returns immediately
+    /// if too many requests wait.
     async fn wait_for_reload(&self) {
         let mut reload = self.0.reload.subscribe();
         let Reload::RunningSince(began) = *reload.borrow() else {

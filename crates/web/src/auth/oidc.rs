@@ -1,8 +1,10 @@
-//! Signing in at an OpenID Connect provider, with the authorization code flow (OpenID Connect Core 1.0 §3.1) and PKCE (RFC 7636).
+//! Signing in at an OpenID Connect provider, with the authorization code flow (OpenID Connect Core
+//! 1.0 §3.1) and PKCE (RFC 7636).
 //!
-//! A sign-in has two requests, which different servers may handle, and anyone can send the first. So nothing is stored between them. The
-//! browser keeps one random secret in a cookie, and the `state`, the `nonce` and the code verifier are all derived from it. A response
-//! that was meant for another browser then fails three times: here, at the provider, and in its ID token.
+//! A sign-in has two requests, which different servers may handle, and anyone can send the first.
+//! So nothing is stored between them. The browser keeps one random secret in a cookie, and the
+//! `state`, the `nonce` and the code verifier are all derived from it. A response that was meant
+//! for another browser then fails three times: here, at the provider, and in its ID token.
 
 mod config;
 
@@ -110,12 +112,14 @@ struct Profile {
     xms_edov: Option<Value>,
     /// Any value, because most sign-ins do not depend on it.
     groups: Option<Value>,
-    /// The claims that must be fetched elsewhere (Core §5.6.2). Microsoft Entra lists `groups` here if there are too many.
+    /// The claims that must be fetched elsewhere (Core §5.6.2). Microsoft Entra lists `groups` here
+    /// if there are too many.
     #[serde(default, rename = "_claim_names")]
     distributed: Value,
 }
 
-/// Reason why we cannot tell an account's address or groups. It refuses only a sign-in that depends on them.
+/// Reason why we cannot tell an account's address or groups. It refuses only a sign-in that depends
+/// on them.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 pub enum UnknownClaim {
     /// The ID token lacks the claim, and the UserInfo endpoint has failed.
@@ -145,7 +149,8 @@ pub enum ProviderError {
     /// The code is forged, used or expired, or belongs to another browser or client.
     #[error("this sign-in has expired, was already used, or began in another window; start again")]
     InvalidResponse,
-    /// The provider has accepted the code, but its response is not for this sign-in or cannot be verified.
+    /// The provider has accepted the code, but its response is not for this sign-in or cannot be
+    /// verified.
     #[error("the identity provider's ID token is invalid: {0}")]
     InvalidToken(TokenFault),
     /// The ID token does not prove that the person has authenticated in time.
@@ -156,7 +161,8 @@ pub enum ProviderError {
 }
 
 impl Provider {
-    /// Creates the client without a request, so that a server starts while its provider is down. Returns `None` if there is no provider.
+    /// Creates the client without a request, so that a server starts while its provider is down.
+    /// Returns `None` if there is no provider.
     ///
     /// # Errors
     /// If the HTTP client cannot be created.
@@ -190,7 +196,8 @@ impl Provider {
         }))))
     }
 
-    /// Reads the discovery document, and then reloads the provider's keys periodically. Runs until it is cancelled.
+    /// Reads the discovery document, and then reloads the provider's keys periodically. Runs until
+    /// it is cancelled.
     pub async fn follow(&self) {
         loop {
             match self.endpoints().await {
@@ -200,8 +207,8 @@ impl Provider {
         }
     }
 
-    /// Returns the provider's page for a browser that keeps `secret`. With `reauthenticate`, the provider asks for the person's
-    /// credentials even if they are signed in there.
+    /// Returns the provider's page for a browser that keeps `secret`. With `reauthenticate`, the
+    /// provider asks for the person's credentials even if they are signed in there.
     pub async fn authorization_url(
         &self,
         secret: &Secret,
@@ -229,7 +236,8 @@ impl Provider {
         Ok(url)
     }
 
-    /// Redeems the code with which the provider has sent a browser back, and returns who has signed in.
+    /// Redeems the code with which the provider has sent a browser back, and returns who has signed
+    /// in.
     pub async fn verify(
         &self,
         secret: &Secret,
@@ -381,7 +389,8 @@ impl Provider {
 
     /// Returns the time since the provider has asked for the person's credentials.
     ///
-    /// Whoever sits at the browser can remove `max_age` from the URL, so only the token's `auth_time` counts.
+    /// Whoever sits at the browser can remove `max_age` from the URL, so only the token's
+    /// `auth_time` counts.
     fn age(&self, auth_time: Option<f64>) -> Result<Duration, ProviderError> {
         if !self.0.require_auth_time {
             return Ok(Duration::ZERO);
@@ -397,7 +406,8 @@ impl Provider {
             .ok_or(ProviderError::StaleAuthentication)
     }
 
-    /// Adds the claims that a provider may leave out of the ID token, and serve at its UserInfo endpoint instead (Core §5.4).
+    /// Adds the claims that a provider may leave out of the ID token, and serve at its UserInfo
+    /// endpoint instead (Core §5.4).
     async fn complete(
         &self,
         profile: &mut Profile,
@@ -427,7 +437,8 @@ impl Provider {
 }
 
 impl IdToken {
-    /// Whether this client has asked for the token. One with several audiences must say so in `azp` (Core §3.1.3.7).
+    /// Whether this client has asked for the token. One with several audiences must say so in `azp`
+    /// (Core §3.1.3.7).
     fn was_issued_to(&self, client_id: &str) -> bool {
         match &self.azp {
             Some(party) => party == client_id,
@@ -468,7 +479,8 @@ impl Proofs {
     }
 }
 
-/// Sends a request to the provider, and parses its response. Errors never quote the response, because it can contain tokens.
+/// Sends a request to the provider, and parses its response. Errors never quote the response,
+/// because it can contain tokens.
 async fn fetch<T: DeserializeOwned>(request: RequestBuilder) -> Result<T, ProviderError> {
     let response = request
         .header(ACCEPT, "application/json")

@@ -77,9 +77,11 @@ pub(crate) struct Subject {
 struct Header {
     alg: Algorithm,
     kid: Option<String>,
-    /// Media type of the token. Other types, such as ID tokens of logouts, are not for access (RFC 8725 §3.11).
+    /// Media type of the token. Other types, such as ID tokens of logouts, are not for access (RFC
+    /// 8725 §3.11).
     typ: Option<String>,
-    /// Whether the header names extensions that must be understood (RFC 7515 §4.1.11). None are supported.
+    /// Whether the header names extensions that must be understood (RFC 7515 §4.1.11). None are
+    /// supported.
     #[serde(default, deserialize_with = "is_present")]
     crit: bool,
 }
@@ -90,7 +92,8 @@ fn is_present<'a, D: Deserializer<'a>>(value: D) -> Result<bool, D::Error> {
 }
 
 impl Header {
-    /// Whether the token can be an access token: its type is `JWT`, `at+jwt` (RFC 9068 §2.1) or missing.
+    /// Whether the token can be an access token: its type is `JWT`, `at+jwt` (RFC 9068 §2.1) or
+    /// missing.
     fn is_supported(&self) -> bool {
         let is_access_token = self.typ.as_deref().is_none_or(|typ| {
             let typ = typ.to_ascii_lowercase();
@@ -113,7 +116,8 @@ struct Claims {
     scope: Option<String>,
     /// Non-standard name of `scope`, used by some issuers.
     scp: Option<OneOrMany>,
-    /// Queues to which the token is limited. A value of another type makes the token invalid instead of unlimited.
+    /// Queues to which the token is limited. A value of another type makes the token invalid
+    /// instead of unlimited.
     #[serde(default, deserialize_with = "not_null")]
     queues: Option<OneOrMany>,
 }
@@ -181,7 +185,8 @@ impl Tokens {
         }))
     }
 
-    /// Like [`Tokens::verify`], but returns other claims, or the token's fault. A token that lacks them is invalid.
+    /// Like [`Tokens::verify`], but returns other claims, or the token's fault. A token that lacks
+    /// them is invalid.
     pub(super) async fn verify_as<T: DeserializeOwned>(
         &self,
         token: &str,
@@ -216,7 +221,8 @@ impl Tokens {
         if !claims.aud.as_slice().contains(&self.audience) {
             return Err(TokenFault::Audience);
         }
-        // The subject is stored and shown. PostgreSQL rejects NUL, and other control characters could forge lines in a terminal.
+        // The subject is stored and shown. PostgreSQL rejects NUL, and other control characters
+        // could forge lines in a terminal.
         if !(1..=MAX_SUBJECT).contains(&claims.sub.len()) || claims.sub.contains(char::is_control) {
             return Err(TokenFault::Claims);
         }
@@ -258,7 +264,8 @@ impl<'a> Parts<'a> {
 }
 
 impl Claims {
-    /// Latest time of issue. It is not after `now`, so that a wrong clock of the issuer has no effect.
+    /// Latest time of issue. It is not after `now`, so that a wrong clock of the issuer has no
+    /// effect.
     fn issued(&self, now: Timestamp) -> Timestamp {
         // `iat` is in whole seconds.
         let latest = self.iat.map_or(0.0, |iat| (iat + 1.0) * 1e6);

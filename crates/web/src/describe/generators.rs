@@ -20,7 +20,8 @@ pub(crate) fn adapt_to_generators(document: &mut OpenApi) {
         let RefOr::T(body) = body else {
             continue;
         };
-        // For a required body with several media types, `openapi-python-client` creates a module that cannot be imported.
+        // For a required body with several media types, `openapi-python-client` creates a module
+        // that cannot be imported.
         if body.content.len() > 1 {
             body.required = None;
         }
@@ -42,7 +43,8 @@ pub(crate) fn adapt_to_generators(document: &mut OpenApi) {
     }
 }
 
-/// Starts the name of each constant with the name of its enum, because all constants share one namespace in Go.
+/// Starts the name of each constant with the name of its enum, because all constants share one
+/// namespace in Go.
 fn name_constants(name: &str, schema: &mut Object) {
     let Some(values) = &schema.enum_values else {
         return;
@@ -65,7 +67,8 @@ fn name_constants(name: &str, schema: &mut Object) {
     extensions.insert("x-enum-varnames".to_owned(), names.collect());
 }
 
-/// Describes a form without `properties`. With them, a Java client imports a class that its generator does not create.
+/// Describes a form without `properties`. With them, a Java client imports a class that its
+/// generator does not create.
 fn map_of_files(name: &str, form: &Object) -> Object {
     let mut file = Object::with_type(Type::String);
     file.format = Some(SchemaFormat::KnownFormat(KnownFormat::Binary));

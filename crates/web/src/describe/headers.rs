@@ -10,7 +10,8 @@ use utoipa::IntoParams;
 #[derive(IntoParams)]
 #[into_params(parameter_in = Header)]
 pub struct IdempotencyKey {
-    /// Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true`
+    /// Key chosen by the client; a retry sends the same key. A stored response has
+    /// `Idempotent-Replayed: true`
     #[param(
         rename = "Idempotency-Key",
         min_length = 1,

@@ -10,7 +10,8 @@ use crate::problem::{MEDIA_TYPE, ProblemKind};
 /// Responses of an operation by their status.
 pub type Responses = BTreeMap<String, RefOr<Response>>;
 
-/// Declares sets of problem types for `responses(…)` of `#[utoipa::path]`. Those of the middleware are added to every operation.
+/// Declares sets of problem types for `responses(…)` of `#[utoipa::path]`. Those of the middleware
+/// are added to every operation.
 #[macro_export]
 macro_rules! problem_sets {
     ($visibility:vis struct; $($(#[doc = $doc:literal])+ $name:ident = [$($kind:expr),+ $(,)?];)+) => {$(
@@ -35,7 +36,8 @@ problem_sets! {
     ];
 }
 
-/// Adds a problem to the responses of an operation. Problems with the same status share one response.
+/// Adds a problem to the responses of an operation. Problems with the same status share one
+/// response.
 pub fn add_problem(responses: &mut Responses, kind: ProblemKind) {
     let text = format!("{} (`{}`)", kind.title(), kind.name());
     match responses.entry(kind.status().as_u16().to_string()) {

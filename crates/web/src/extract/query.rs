@@ -1,7 +1,8 @@
 //! Query parameters as a struct, from which both the parser and the OpenAPI entry are derived.
 //!
-//! The `Query` extractor of axum cannot collect `sku=A&sku=B` into a list, and its errors describe Rust types. This one has a small
-//! deserializer of its own, so that `?limit=ten` is rejected with "`limit` must be a positive integer".
+//! The `Query` extractor of axum cannot collect `sku=A&sku=B` into a list, and its errors describe
+//! Rust types. This one has a small deserializer of its own, so that `?limit=ten` is rejected with
+//! "`limit` must be a positive integer".
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -21,24 +22,28 @@ use crate::problem::{Problem, ProblemKind};
 
 /// Parsed query parameters. Name the same struct in `params(…)` of the route's `#[utoipa::path]`.
 ///
-/// A field can be a `bool`, a `u32`, an `i64`, an enum, or any type that is deserialized from a string. It can also be an `Option` of
-/// these, or a `Vec` if the parameter can be repeated. An unknown, duplicate, missing or invalid parameter returns `bad-request`, except
-/// that an invalid `cursor` returns `invalid-cursor`.
+/// A field can be a `bool`, a `u32`, an `i64`, an enum, or any type that is deserialized from a
+/// string. It can also be an `Option` of these, or a `Vec` if the parameter can be repeated. An
+/// unknown, duplicate, missing or invalid parameter returns `bad-request`, except that an invalid
+/// `cursor` returns `invalid-cursor`.
 ///
-/// Bounds in `#[param(…)]` only describe the parameter. As with a body, the field's type or the handler enforces them.
+/// Bounds in `#[param(…)]` only describe the parameter. As with a body, the field's type or the
+/// handler enforces them.
 pub struct Query<T>(pub T);
 
 /// The query parameters of a route.
 ///
-/// The struct needs `#[into_params(parameter_in = Query)]`, or the OpenAPI document describes its optional fields as nullable.
+/// The struct needs `#[into_params(parameter_in = Query)]`, or the OpenAPI document describes its
+/// optional fields as nullable.
 pub trait QueryParameters: DeserializeOwned + IntoParams {
-    /// Returns the `detail` for a missing or invalid parameter, or `None` to use the standard message.
+    /// Returns the `detail` for a missing or invalid parameter, or `None` to use the standard
+    /// message.
     fn error_detail(_name: &str) -> Option<String> {
         None
     }
 
-    /// Whether a parameter is ignored instead of rejected. A route that was released without any parameters has ignored all, so it must
-    /// keep doing that when it gets its first one.
+    /// Whether a parameter is ignored instead of rejected. A route that was released without any
+    /// parameters has ignored all, so it must keep doing that when it gets its first one.
     fn ignores(_name: &str) -> bool {
         false
     }
@@ -60,7 +65,8 @@ fn parse<T: QueryParameters>(parameters: Parameters) -> Result<T, Problem> {
             by_name.entry(name).or_default().push(value);
         }
     }
-    // Serde's errors do not name the field, but it stops at the first error, so the error belongs to the last parameter read.
+    // Serde's errors do not name the field, but it stops at the first error, so the error belongs
+    // to the last parameter read.
     let mut last_name = "";
     let entries = by_name.iter().map(|(name, values)| {
         last_name = name.as_str();
@@ -89,7 +95,8 @@ impl QueryError {
             Self::Duplicate => return duplicate(name),
             Self::Invalid(_) if name == "cursor" => return ProblemKind::INVALID_CURSOR.into(),
             Self::Missing(missing) => T::error_detail(missing),
-            // Serde's message repeats the value, which can be long. Those of our own types only say what it must be.
+            // Serde's message repeats the value, which can be long. Those of our own types only say
+            // what it must be.
             Self::Invalid(message) => T::error_detail(name).or_else(|| {
                 let expected = match message.strip_prefix("must be ") {
                     Some(expected) => expected,
@@ -188,7 +195,8 @@ impl<'de> Deserializer<'de> for Values<'_> {
     }
 }
 
-/// The `limit` of a list: 1 to 200, by default 50. Declare it with `#[serde(default)]` and `#[param(inline)]`.
+/// The `limit` of a list: 1 to 200, by default 50. Declare it with `#[serde(default)]` and
+/// `#[param(inline)]`.
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(try_from = "u32")]
 pub struct PageSize(u32);

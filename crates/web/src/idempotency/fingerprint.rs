@@ -31,7 +31,8 @@ fn add(hasher: &mut Hasher, tag: u8, bytes: &[u8]) {
         .update(bytes);
 }
 
-/// Adds a value without its white space, escapes and order of fields. Numbers stay text, so that all digits count.
+/// Adds a value without its white space, escapes and order of fields. Numbers stay text, so that
+/// all digits count.
 fn add_json(hasher: &mut Hasher, json: &str, depth: u32) {
     let is = |first| depth < MAX_DEPTH && json.starts_with(first);
     if is('{')

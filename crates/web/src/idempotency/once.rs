@@ -30,7 +30,8 @@ pub enum KeyedResponse {
 
 /// Runs `write` once for each idempotency key, and stores its response in the same transaction.
 ///
-/// The key is kept for `server.idempotency_retention_seconds`. A failed write stores nothing, so that a retry runs it again.
+/// The key is kept for `server.idempotency_retention_seconds`. A failed write stores nothing, so
+/// that a retry runs it again.
 ///
 /// # Errors
 /// [`OnceError::KeyReused`], [`OnceError::KeyInUse`], errors of the database and of `write`.

@@ -38,7 +38,8 @@ pub(super) fn check(body: &[u8]) -> Result<(), Problem> {
     }
 }
 
-/// Visits a value and its children. The path to a duplicate is collected while returning, from the innermost field outwards.
+/// Visits a value and its children. The path to a duplicate is collected while returning, from the
+/// innermost field outwards.
 #[derive(Clone, Copy)]
 struct Walk<'a> {
     duplicate: &'a RefCell<Option<Vec<String>>>,

@@ -11,14 +11,15 @@ use super::{KeyRecord, OUTAGE_SCOPES};
 const CAPACITY: usize = 10_000;
 /// Largest age of an entry.
 const MAX_AGE: Duration = Duration::from_secs(60);
-/// Time after the last poll of the feed during which the cache is valid. It limits the delay of a revocation. It is less than the
-/// promised second, which also includes the next read.
+/// Time after the last poll of the feed during which the cache is valid. It limits the delay of a
+/// revocation. It is less than the promised second, which also includes the next read.
 const VALIDITY: Duration = Duration::from_millis(900);
-/// Time after the last poll of the feed from which all keys are read again. With the pause between two reads it is below a second.
+/// Time after the last poll of the feed from which all keys are read again. With the pause between
+/// two reads it is below a second.
 const STALLED: Duration = Duration::from_millis(600);
 
-/// Cache of API keys, and of ids without a valid key. An entry is stored only if no key changed while it was read, so that a slow
-/// read cannot restore a revoked key.
+/// Cache of API keys, and of ids without a valid key. An entry is stored only if no key changed
+/// while it was read, so that a slow read cannot restore a revoked key.
 #[derive(Clone, Debug)]
 pub(super) struct Cache {
     clock: Clock,
@@ -28,7 +29,8 @@ pub(super) struct Cache {
 #[derive(Debug, Default)]
 struct State {
     valid: HashMap<Uuid, Valid>,
-    /// Ids without a valid key. They have a map of their own, so that guesses cannot displace valid keys.
+    /// Ids without a valid key. They have a map of their own, so that guesses cannot displace valid
+    /// keys.
     invalid: HashMap<Uuid, Duration>,
     generation: u64,
     /// Start of the last successful poll of the feed.
@@ -60,7 +62,8 @@ impl Cache {
         }
     }
 
-    /// Calls `read` with the valid key of this id, or with `None` if there is no such key. Returns `None` if the id is not cached.
+    /// Calls `read` with the valid key of this id, or with `None` if there is no such key. Returns
+    /// `None` if the id is not cached.
     pub(super) fn get<T>(
         &self,
         id: Uuid,
@@ -78,8 +81,8 @@ impl Cache {
         (now < *until).then(|| read(None))
     }
 
-    /// Returns a key that was valid at the last successful poll of the feed and has not expired since. The poll must be younger than
-    /// `validity`.
+    /// Returns a key that was valid at the last successful poll of the feed and has not expired
+    /// since. The poll must be younger than `validity`.
     pub(super) fn get_in_outage(&self, id: Uuid, validity: Duration) -> Option<Arc<KeyRecord>> {
         let now = self.clock.monotonic();
         let state = self.state.read().unwrap_or_else(PoisonError::into_inner);
@@ -99,7 +102,8 @@ impl Cache {
         }
     }
 
-    /// Returns the keys that must be read again: the old ones, or all while the feed may hide a revocation.
+    /// Returns the keys that must be read again: the old ones, or all while the feed may hide a
+    /// revocation.
     pub(super) fn outdated(&self) -> Vec<Uuid> {
         let now = self.clock.monotonic();
         let state = self.state.read().unwrap_or_else(PoisonError::into_inner);

@@ -1,4 +1,5 @@
--- A key expires no later than its creator. The lock delays the creator's revocation until the commit.
+-- A key expires no later than its creator. The lock delays the creator's revocation until the
+-- commit.
 WITH creator AS (
     SELECT expires_at FROM stanchion_web.keys
     WHERE id = $6 AND revoked_at IS NULL AND coalesce(expires_at > now(), true)

@@ -142,8 +142,8 @@ pub(super) async fn revoke(
     with_descendants: bool,
     limit: u32,
 ) -> Result<Vec<(Uuid, String)>, StoreError> {
-    // No key can be created until the commit. Otherwise a descendant could create one that the statement does not see. SQLite has only
-    // one writer anyway.
+    // No key can be created until the commit. Otherwise a descendant could create one that the
+    // statement does not see. SQLite has only one writer anyway.
     if matches!(tx.kind(), TxKind::Postgres(_)) {
         let lock = "LOCK TABLE stanchion_web.keys IN SHARE ROW EXCLUSIVE MODE";
         Query::new("key_lock", lock).run_in(tx, |_| Ok(())).await?;

@@ -1,7 +1,7 @@
 //! Limits of routes that change while the server runs.
 //!
-//! A change selects the limits of every route again, so a request does no more work than with configured limits. A route without
-//! stored limits takes no lock, and only reads a flag.
+//! A change selects the limits of every route again, so a request does no more work than with
+//! configured limits. A route without stored limits takes no lock, and only reads a flag.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,8 +16,8 @@ use crate::route::RouteInfo;
 
 /// The limits of routes that were stored through the API. Cheap to clone.
 ///
-/// They never cover the routes that manage limits, or those that an operator needs during an incident, so a wrong one can always be
-/// removed.
+/// They never cover the routes that manage limits, or those that an operator needs during an
+/// incident, so a wrong one can always be removed.
 #[derive(Clone, Default)]
 pub struct StoredLimits(Arc<Mutex<Table>>);
 
@@ -32,14 +32,16 @@ struct Table {
 pub(crate) struct CurrentLimits {
     info: RouteInfo,
     configured: Vec<RouteLimit>,
-    /// The selection of the configured limits, which applies unless there is one [with stored limits](Self::with_stored).
+    /// The selection of the configured limits, which applies unless there is one
+    /// [with stored limits](Self::with_stored).
     pub(crate) fixed: RouteLimits,
     has_stored: AtomicBool,
     with_stored: RwLock<Option<Arc<RouteLimits>>>,
 }
 
 impl StoredLimits {
-    /// Replaces all stored limits. With the configured ones, they must be no more than the limiter can check at once.
+    /// Replaces all stored limits. With the configured ones, they must be no more than the limiter
+    /// can check at once.
     pub fn replace(&self, limits: Vec<RouteLimit>) {
         let mut table = self.lock();
         for route in &table.routes {

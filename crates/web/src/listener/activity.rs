@@ -9,7 +9,8 @@ use tokio_util::sync::CancellationToken;
 /// Longest times that a connection waits for its client.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Timeouts {
-    /// Until a request head is complete: from its first byte, or from the start of the connection for the first one.
+    /// Until a request head is complete: from its first byte, or from the start of the connection
+    /// for the first one.
     pub(super) head: Duration,
     /// From one request to the next.
     pub(super) idle: Duration,
@@ -17,7 +18,8 @@ pub(super) struct Timeouts {
     pub(super) unread: Duration,
 }
 
-/// Requests and responses of a connection. Traffic without a request, such as PING frames, does not count.
+/// Requests and responses of a connection. Traffic without a request, such as PING frames, does not
+/// count.
 pub(super) struct Activity {
     clock: Clock,
     /// Whether the connection is above the maximum number, so that it serves only health checks.
@@ -61,7 +63,8 @@ impl Activity {
         Busy::new(self)
     }
 
-    /// Records received bytes. Between two HTTP/1.1 requests, the first ones start the timeout for the head.
+    /// Records received bytes. Between two HTTP/1.1 requests, the first ones start the timeout for
+    /// the head.
     pub(super) fn received(&self) {
         let is_idle =
             self.busy.load(Ordering::Relaxed) == 0 && self.unread.load(Ordering::Relaxed) == 0;
@@ -70,13 +73,15 @@ impl Activity {
         }
     }
 
-    /// Records progress of a request or its response. The bytes before it were therefore a body, not the next head.
+    /// Records progress of a request or its response. The bytes before it were therefore a body,
+    /// not the next head.
     pub(super) fn progressed(&self) {
         self.awaits_head.store(false, Ordering::Relaxed);
         self.progress.store(micros(&self.clock), Ordering::Relaxed);
     }
 
-    /// Time for which the server has been waiting for the client; `None` if a request waits for the server.
+    /// Time for which the server has been waiting for the client; `None` if a request waits for the
+    /// server.
     pub(super) fn waited(&self) -> Option<Duration> {
         (self.busy.load(Ordering::Relaxed) == 0).then(|| self.since_progress())
     }
@@ -140,7 +145,8 @@ impl Busy {
 
 impl Drop for Busy {
     fn drop(&mut self) {
-        // The time is set first, so that the connection does not look idle for the time of the request.
+        // The time is set first, so that the connection does not look idle for the time of the
+        // request.
         self.0.progressed();
         self.0.busy.fetch_sub(1, Ordering::Relaxed);
     }

@@ -41,8 +41,8 @@ const MIN_HEADER_BYTES: usize = 8 * 1024;
 const STREAM_BUFFER_BYTES: usize = 64 * 1024;
 /// Bytes of one HTTP/2 request body that can wait for its handler.
 const STREAM_WINDOW_BYTES: u32 = 1 << 20;
-/// The same for all requests of a connection. It is larger, because uploads that wait for this server would otherwise block the bodies
-/// of the other requests, which would get 408.
+/// The same for all requests of a connection. It is larger, because uploads that wait for this
+/// server would otherwise block the bodies of the other requests, which would get 408.
 const CONNECTION_WINDOW_BYTES: u32 = 32 * STREAM_WINDOW_BYTES;
 /// Time for a client to close its connection after the server has asked for it.
 const GRACE: Duration = Duration::from_secs(1);
@@ -71,15 +71,16 @@ impl Settings {
         let mut protocol = Builder::new(TokioExecutor::new());
         protocol
             .http1()
-            // The timer of hyper would also run while the connection is idle, so `Activity` has its own.
+            // The timer of hyper would also run while the connection is idle, so `Activity` has its
+            // own.
             .header_read_timeout(None)
             .max_headers(config.max_headers)
             .max_buf_size(header_bytes);
         protocol
             .http2()
             .timer(TokioTimer::new())
-            // Detects clients that have disappeared during a long response. It also ends an incomplete header block, which no other
-            // frame can interrupt.
+            // Detects clients that have disappeared during a long response. It also ends an
+            // incomplete header block, which no other frame can interrupt.
             .keep_alive_interval(head * 2)
             .keep_alive_timeout(head * 2)
             .initial_stream_window_size(STREAM_WINDOW_BYTES)
@@ -98,7 +99,8 @@ impl Settings {
         }
     }
 
-    /// Maximum age of a connection. The port varies it by up to 10 %, so that clients do not reconnect at the same time.
+    /// Maximum age of a connection. The port varies it by up to 10 %, so that clients do not
+    /// reconnect at the same time.
     fn max_age(&self, peer: SocketAddr) -> Duration {
         self.max_age * (100 - u32::from(peer.port() % 11)) / 100
     }
@@ -157,7 +159,8 @@ async fn serve_http<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
             () = ending.stop.cancelled() => {}
         }
     };
-    // The set polls its future only when that has been woken. Otherwise each request would lock the tokens that all connections share.
+    // The set polls its future only when that has been woken. Otherwise each request would lock the
+    // tokens that all connections share.
     let mut end: FuturesUnordered<_> = std::iter::once(end).collect();
     tokio::select! {
         // Errors of a connection are caused by the client, or were reported in a response.
@@ -181,8 +184,8 @@ async fn serve_http<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     }
 }
 
-/// Asks the client to use another connection if this one is too old or the server is about to stop. Completes if this needs a
-/// GOAWAY frame.
+/// Asks the client to use another connection if this one is too old or the server is about to stop.
+/// Completes if this needs a GOAWAY frame.
 async fn leave(activity: &Activity, draining: &Draining, max_age: Duration) {
     if draining.has_begun() {
         // A client that was asked once and comes back over HTTP/2 is asked again at the end.
@@ -198,7 +201,8 @@ async fn leave(activity: &Activity, draining: &Draining, max_age: Duration) {
     activity.http2().await;
 }
 
-/// Rejects transfer codings other than `chunked`. hyper checks only the last one, and would pass the body on with the others applied.
+/// Rejects transfer codings other than `chunked`. hyper checks only the last one, and would pass
+/// the body on with the others applied.
 fn check_transfer_coding<B>(request: &Request<B>) -> Result<(), &'static str> {
     let mut fields = request.headers().get_all(TRANSFER_ENCODING).iter();
     let is_chunked = |field: &HeaderValue| field.as_bytes().eq_ignore_ascii_case(b"chunked");

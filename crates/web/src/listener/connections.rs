@@ -10,16 +10,16 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use super::activity::Activity;
 use crate::config::HttpConfig;
 
-/// Connections above the maximum number. Only health checks are served on them, so that a load balancer can distinguish a busy server
-/// from a dead one.
+/// Connections above the maximum number. Only health checks are served on them, so that a load
+/// balancer can distinguish a busy server from a dead one.
 const FOR_PROBES: usize = 100;
 /// Interval at which a full server looks for a connection that it can close.
 const RETRY: Duration = Duration::from_millis(10);
 /// Connections that have waited for less time are in use.
 const MIN_WAIT: Duration = Duration::from_millis(50);
 
-/// Open connections of a listener, and the memory of their responses. Both are bounded: if a bound is reached, connections that
-/// wait for their clients are closed.
+/// Open connections of a listener, and the memory of their responses. Both are bounded: if a bound
+/// is reached, connections that wait for their clients are closed.
 pub(super) struct Connections {
     clock: Clock,
     max: usize,
@@ -52,8 +52,8 @@ impl Connections {
         }
     }
 
-    /// Registers a connection. At the maximum number, it first closes those that have waited longest for their clients. If all are in use,
-    /// the new connection serves only health checks.
+    /// Registers a connection. At the maximum number, it first closes those that have waited
+    /// longest for their clients. If all are in use, the new connection serves only health checks.
     pub(super) async fn add(self: &Arc<Self>) -> Open {
         let (only_probes, place) = loop {
             let is_full = self.is_full();
@@ -84,7 +84,8 @@ impl Connections {
             .all_in_use
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        // Each search reads the whole list, so searches without a result are rare, and the others close several connections.
+        // Each search reads the whole list, so searches without a result are rare, and the others
+        // close several connections.
         if all_in_use.is_some_and(|searched| now.saturating_sub(searched) < RETRY) {
             return true;
         }
@@ -93,13 +94,15 @@ impl Connections {
         left >= self.max
     }
 
-    /// Closes up to a tenth of the connections, for a process that has run out of file descriptors below the maximum number.
+    /// Closes up to a tenth of the connections, for a process that has run out of file descriptors
+    /// below the maximum number.
     pub(super) fn make_room(&self) {
         let open = self.lock().len();
         self.evict_idle(open * 9 / 10);
     }
 
-    /// Closes the connections that have waited longest for their clients until `max` are left, and returns the number that is left.
+    /// Closes the connections that have waited longest for their clients until `max` are left, and
+    /// returns the number that is left.
     fn evict_idle(&self, max: usize) -> usize {
         self.evict(max, |activity| {
             let waited = activity.waited().filter(|waited| *waited >= MIN_WAIT);
@@ -108,8 +111,9 @@ impl Connections {
         })
     }
 
-    /// Closes connections until the shares of the others are at most `max`, and returns their sum. `measure` returns the rank and the share
-    /// of a connection; the highest ranks are closed first, and those without a rank stay open.
+    /// Closes connections until the shares of the others are at most `max`, and returns their sum.
+    /// `measure` returns the rank and the share of a connection; the highest ranks are closed
+    /// first, and those without a rank stay open.
     fn evict(&self, max: usize, measure: impl Fn(&Activity) -> (Option<u128>, usize)) -> usize {
         let open = self.lock();
         let mut left = 0;
@@ -162,7 +166,8 @@ pub(super) struct Unread {
 }
 
 impl Unread {
-    /// Counts the memory. Above the maximum, it closes the connections that use most memory for most time.
+    /// Counts the memory. Above the maximum, it closes the connections that use most memory for
+    /// most time.
     pub(super) fn new(
         connections: &Arc<Connections>,
         activity: &Arc<Activity>,
@@ -176,7 +181,8 @@ impl Unread {
         activity.unread().fetch_add(bytes, Ordering::Relaxed);
         let total = connections.unread.fetch_add(bytes, Ordering::Relaxed) + bytes;
         if total > connections.max_unread {
-            // Memory of closed connections is about to be released, so only the share of open ones matters.
+            // Memory of closed connections is about to be released, so only the share of open ones
+            // matters.
             connections.evict(connections.max_unread / 10 * 9, |activity| {
                 let bytes = activity.unread().load(Ordering::Relaxed);
                 let waited = activity.since_progress().as_micros() + 1;

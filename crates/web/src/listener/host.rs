@@ -2,9 +2,11 @@ use axum::http::header::HOST;
 use axum::http::uri::Authority;
 use axum::http::{HeaderValue, Request, Version};
 
-/// Checks the host of a request, because servers and proxies that disagree about it can mix up responses.
+/// Checks the host of a request, because servers and proxies that disagree about it can mix up
+/// responses.
 ///
-/// HTTP/1.1 requires one valid `Host` header (RFC 9112 §3.2), and HTTP/2 `:authority` or `Host` (RFC 9113 §8.3.1).
+/// HTTP/1.1 requires one valid `Host` header (RFC 9112 §3.2), and HTTP/2 `:authority` or `Host`
+/// (RFC 9113 §8.3.1).
 pub(super) fn check<B>(request: &Request<B>) -> Result<(), &'static str> {
     let mut fields = request.headers().get_all(HOST).iter();
     let host = fields.next().map(parse).transpose()?;

@@ -11,7 +11,8 @@ use tokio_rustls::TlsAcceptor;
 use super::ListenerError;
 use crate::config::{HttpConfig, read_file};
 
-/// Certificate of a [`Listener`](crate::Listener), which can be replaced while the server runs. Cheap to clone.
+/// Certificate of a [`Listener`](crate::Listener), which can be replaced while the server runs.
+/// Cheap to clone.
 #[derive(Clone)]
 pub struct Certificate(Arc<Files>);
 
@@ -47,10 +48,12 @@ impl Certificate {
         }))))
     }
 
-    /// Reads the files again if they have changed. New connections then use the new certificate. Returns whether it was replaced.
+    /// Reads the files again if they have changed. New connections then use the new certificate.
+    /// Returns whether it was replaced.
     ///
     /// # Errors
-    /// If a file cannot be read or is invalid, or if the key belongs to another certificate. The previous certificate stays in use.
+    /// If a file cannot be read or is invalid, or if the key belongs to another certificate. The
+    /// previous certificate stays in use.
     pub fn reload(&self) -> Result<bool, ListenerError> {
         let Files {
             certificate, key, ..

@@ -113,7 +113,8 @@ impl Middleware {
         }
     }
 
-    /// Rejects a request at the lowest possible cost: without authentication, a trace and a log line.
+    /// Rejects a request at the lowest possible cost: without authentication, a trace and a log
+    /// line.
     pub(super) fn reject(&self, request: &Request, client: IpAddr, problem: &Problem) -> Response {
         let status = problem.kind().status();
         self.shared.metrics.refused.increment(1);
@@ -155,7 +156,8 @@ impl Middleware {
                 StallTimeout::apply(GuardedBody::attach(response, permits), within, false)
             }
             RouteKind::Download => {
-                // Slow clients must not block other requests, so the request permit is released here.
+                // Slow clients must not block other requests, so the request permit is released
+                // here.
                 let [_, download] = permits;
                 StallTimeout::apply(GuardedBody::attach(response, download), within, true)
             }

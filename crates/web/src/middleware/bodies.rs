@@ -1,7 +1,7 @@
 //! Memory for request bodies and for the values that handlers parse from them.
 //!
-//! A bound on the size is not enough: a thousand concurrent bodies of 1 MiB exceed the memory of a server, and JSON of tiny objects
-//! needs a hundred times its size.
+//! A bound on the size is not enough: a thousand concurrent bodies of 1 MiB exceed the memory of a
+//! server, and JSON of tiny objects needs a hundred times its size.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -9,12 +9,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use crate::auth::Caller;
 use crate::problem::{Problem, ProblemKind};
 
-/// Memory that each request has without the budget, so that large bodies cannot keep out a sale or a mitigation.
+/// Memory that each request has without the budget, so that large bodies cannot keep out a sale or
+/// a mitigation.
 const FREE_BYTES: usize = 128 << 10;
 /// Size of the budget in bodies of the maximum size, which counts as at least 1 MiB.
 const BUDGET_BODIES: usize = 256;
 
-/// Memory that the large bodies of all requests share. One caller can have half of it, and one request a quarter.
+/// Memory that the large bodies of all requests share. One caller can have half of it, and one
+/// request a quarter.
 #[derive(Clone)]
 pub(crate) struct BodyBudget {
     by_caller: Arc<Mutex<HashMap<String, usize>>>,
@@ -37,7 +39,8 @@ impl BodyBudget {
         }
     }
 
-    /// Adds the next chunk of a body to its permit. Bytes count as they arrive, so that a client cannot reserve memory by announcing them.
+    /// Adds the next chunk of a body to its permit. Bytes count as they arrive, so that a client
+    /// cannot reserve memory by announcing them.
     ///
     /// # Errors
     /// `payload-too-large`, `overloaded`.
@@ -88,7 +91,8 @@ impl Drop for BodyPermit {
     }
 }
 
-/// Returns the memory that a byte of JSON can need: a node of a B-tree, a new list, a further value, or text with its copies.
+/// Returns the memory that a byte of JSON can need: a node of a B-tree, a new list, a further
+/// value, or text with its copies.
 fn memory(byte: u8) -> usize {
     match byte {
         b'{' => 640,

@@ -8,7 +8,8 @@ use tracing::Instrument as _;
 
 /// Runs `work`, and moves it to a task of its own if the caller is dropped before `deadline`.
 ///
-/// Dropping a handler does not stop its query. The handler therefore continues, and keeps its slot until the database is done.
+/// Dropping a handler does not stop its query. The handler therefore continues, and keeps its slot
+/// until the database is done.
 pub(super) async fn run_to_end<T: Send + 'static>(
     work: BoxFuture<'static, T>,
     clock: &Clock,

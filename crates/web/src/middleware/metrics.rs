@@ -6,7 +6,8 @@ use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
 
 const STATUSES: usize = 500;
 
-/// Number of requests by status, and their duration, for one route. Metric handles are created once.
+/// Number of requests by status, and their duration, for one route. Metric handles are created
+/// once.
 pub(crate) struct RouteMetrics {
     method: &'static str,
     route: String,
@@ -33,7 +34,8 @@ impl RouteMetrics {
         self.count(status);
     }
 
-    /// Counts a request without its duration. Fast rejections would hide the latency of the other requests.
+    /// Counts a request without its duration. Fast rejections would hide the latency of the other
+    /// requests.
     pub(crate) fn count(&self, status: StatusCode) {
         let place = usize::from(status.as_u16().saturating_sub(100)).min(STATUSES - 1);
         self.by_status[place]

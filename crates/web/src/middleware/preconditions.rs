@@ -1,7 +1,8 @@
 //! Makes sure that no route ignores a precondition (RFC 9110 §13).
 //!
-//! A read has no effect, so its preconditions are compared with the response here. A write must decide them in its own transaction,
-//! which only its handler can do. It is refused unless its OpenAPI operation declares the header.
+//! A read has no effect, so its preconditions are compared with the response here. A write must
+//! decide them in its own transaction, which only its handler can do. It is refused unless its
+//! OpenAPI operation declares the header.
 
 use axum::body::Body;
 use axum::http::header::{
@@ -23,7 +24,8 @@ pub(super) struct Preconditions {
 }
 
 impl Preconditions {
-    /// Reads the preconditions of a request; `bad-request` if one is invalid or nothing would evaluate it.
+    /// Reads the preconditions of a request; `bad-request` if one is invalid or nothing would
+    /// evaluate it.
     pub(super) fn read(route: &RouteInfo, headers: &HeaderMap) -> Result<Self, Problem> {
         let if_match = || Tags::read(headers, &IF_MATCH);
         match route.method {
@@ -49,7 +51,8 @@ impl Preconditions {
         }
     }
 
-    /// Replaces the response to a read with 412 or 304 if a precondition is false. An error stays as it is.
+    /// Replaces the response to a read with 412 or 304 if a precondition is false. An error stays
+    /// as it is.
     pub(super) fn apply(self, mut response: Response) -> Response {
         let status = response.status();
         let is_current = |tags: Tags| {

@@ -1,8 +1,10 @@
-//! Holds back the success of a write until the synchronous standby has it, and lets only the primary refuse one.
+//! Holds back the success of a write until the synchronous standby has it, and lets only the
+//! primary refuse one.
 //!
-//! Many writes can succeed without a commit of their own: a replay, a duplicate job, a second confirmation, a `PUT` that changes nothing.
-//! And a commit that someone cancels while it waits for the standby looks like a success. So that no handler has to think of this, every
-//! response that reports a write as done waits for a [`Barrier`].
+//! Many writes can succeed without a commit of their own: a replay, a duplicate job, a second
+//! confirmation, a `PUT` that changes nothing. And a commit that someone cancels while it waits for
+//! the standby looks like a success. So that no handler has to think of this, every response that
+//! reports a write as done waits for a [`Barrier`].
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
@@ -12,7 +14,8 @@ use crate::auth::Access;
 use crate::problem::Problem;
 use crate::route::RouteInfo;
 
-/// Statuses that can depend on stored data, and that a client does not retry. Even the API key can be too new for a standby.
+/// Statuses that can depend on stored data, and that a client does not retry. Even the API key can
+/// be too new for a standby.
 const FINAL_REFUSALS: [StatusCode; 7] = [
     StatusCode::UNAUTHORIZED,
     StatusCode::FORBIDDEN,
@@ -28,7 +31,8 @@ pub(super) fn applies_to(route: &RouteInfo) -> bool {
     route.method != "GET" && route.access != Access::Operator
 }
 
-/// Returns the handler's response once it is safe to send, or else a problem. The barrier must be from before the handler ran.
+/// Returns the handler's response once it is safe to send, or else a problem. The barrier must be
+/// from before the handler ran.
 pub(super) async fn acknowledge(
     barrier: Barrier,
     route: &RouteInfo,

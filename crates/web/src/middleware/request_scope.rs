@@ -93,7 +93,8 @@ impl<'a> RequestScope<'a> {
             self.route.metrics.record(response.status(), took);
         }
         match response.status() {
-            // No mitigation reaches these requests. As a surge, they would get the route limited for its real callers.
+            // No mitigation reaches these requests. As a surge, they would get the route limited
+            // for its real callers.
             StatusCode::TOO_MANY_REQUESTS | StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {}
             _ if is_rejection(problem.as_ref()) => self.sample(took, Outcome::Rejection),
             status if status.is_server_error() => self.sample(took, Outcome::Failure),
@@ -160,7 +161,8 @@ impl Drop for RequestScope<'_> {
     fn drop(&mut self) {
         if !self.finished {
             self.shared.metrics.abandoned.increment(1);
-            // The timeout of a client must not hide the slowest requests. It is no error, because any client can disconnect.
+            // The timeout of a client must not hide the slowest requests. It is no error, because
+            // any client can disconnect.
             self.sample(
                 self.shared.clock.monotonic().saturating_sub(self.started),
                 Outcome::Success,
@@ -169,7 +171,8 @@ impl Drop for RequestScope<'_> {
     }
 }
 
-/// Whether the server has rejected a request to reduce its load. A log line for each of them would add load.
+/// Whether the server has rejected a request to reduce its load. A log line for each of them would
+/// add load.
 fn is_rejection(problem: Option<&Problem>) -> bool {
     matches!(
         problem.map(Problem::kind),
@@ -177,7 +180,8 @@ fn is_rejection(problem: Option<&Problem>) -> bool {
     )
 }
 
-/// Removes the problem from an error response. Errors of the web framework are converted to a problem with the same status.
+/// Removes the problem from an error response. Errors of the web framework are converted to a
+/// problem with the same status.
 fn take_problem(response: &mut Response) -> Option<Problem> {
     let status = response.status();
     if !status.is_client_error() && !status.is_server_error() {

@@ -24,11 +24,13 @@ use crate::limits::{CurrentLimits, RouteLimit, StoredLimits};
 use crate::route::{RouteInfo, RouteKind};
 use crate::trace_context::TraceContext;
 
-/// Number of open sign-ins. It is generous, because a stranger can keep one open by sending its body slowly.
+/// Number of open sign-ins. It is generous, because a stranger can keep one open by sending its
+/// body slowly.
 const MAX_SIGN_INS: usize = 4_096;
 const MAX_SIGN_INS_PER_NETWORK: usize = 32;
 
-/// Function that is called with the span and the trace context of every request. Exporters use it to set the parent span.
+/// Function that is called with the span and the trace context of every request. Exporters use it
+/// to set the parent span.
 pub type AdoptContext = fn(&Span, &TraceContext);
 
 /// The services that the middleware uses.
@@ -84,7 +86,8 @@ impl Shared {
     pub(crate) fn new(host: &Host, services: MiddlewareConfig) -> Self {
         let config = &host.http;
         let metrics = SharedMetrics::new();
-        // Request and trace ids are not secret. A seeded generator avoids a system call for each request.
+        // Request and trace ids are not secret. A seeded generator avoids a system call for each
+        // request.
         let trace_ids = Entropy::seeded(u64::from_le_bytes(host.entropy.bytes()));
         let streams = "imports and exports";
         let permits = Permits {
@@ -137,8 +140,8 @@ impl RouteState {
                 info.kind,
                 RouteKind::Ordinary | RouteKind::Light | RouteKind::Download
             );
-        // An orchestrator restarts a server whose probes fail, and an operator needs the console. A route with credentials is limited,
-        // because a client could guess them.
+        // An orchestrator restarts a server whose probes fail, and an operator needs the console. A
+        // route with credentials is limited, because a client could guess them.
         let limits = match (info.class, info.access) {
             (Class::Control, Access::Open) => &[],
             _ => shared.services.route_limits.as_slice(),
@@ -167,7 +170,8 @@ impl Middleware {
         Self { shared, route }
     }
 
-    /// Creates the middleware for CORS preflights. They have no rate limits, because browsers add them to other requests.
+    /// Creates the middleware for CORS preflights. They have no rate limits, because browsers add
+    /// them to other requests.
     pub(crate) fn for_preflights(shared: Arc<Shared>) -> Self {
         let info = RouteInfo::open("OPTIONS", "preflight", Class::Sales);
         let route = Arc::new(RouteState {

@@ -23,7 +23,8 @@ use crate::problem::{Problem, ProblemKind};
 use crate::route::RouteKind;
 
 impl Middleware {
-    /// Returns the caller, and a problem if the route refuses its credentials. A refused caller may be anonymous.
+    /// Returns the caller, and a problem if the route refuses its credentials. A refused caller may
+    /// be anonymous.
     pub(super) async fn authenticate(
         &self,
         headers: &HeaderMap,
@@ -48,7 +49,8 @@ impl Middleware {
         (caller, refusal)
     }
 
-    /// Takes the tokens of a request. An operator with valid credentials is never limited, and neither is a scrape on loopback.
+    /// Takes the tokens of a request. An operator with valid credentials is never limited, and
+    /// neither is a scrape on loopback.
     pub(super) async fn check_rate_limits(
         &self,
         caller: &Caller,
@@ -74,7 +76,8 @@ impl Middleware {
         check.await
     }
 
-    /// Returns the tokens that a request has taken from other callers before its handler refused it.
+    /// Returns the tokens that a request has taken from other callers before its handler refused
+    /// it.
     pub(super) async fn refund_collective_limits(&self, is_anonymous: bool, cost: u64) {
         if self.route.info.access == Access::Operator {
             return;
@@ -85,8 +88,8 @@ impl Middleware {
         limits.refund_collective(limiter, is_anonymous, cost).await;
     }
 
-    /// Counts a failed sign-in or a refused request for the audit log. Most guesses of a password end at its rate limit, so that counts too,
-    /// and so does the 404 of a link that is not valid.
+    /// Counts a failed sign-in or a refused request for the audit log. Most guesses of a password
+    /// end at its rate limit, so that counts too, and so does the 404 of a link that is not valid.
     pub(super) fn count_if_refused(&self, status: StatusCode, identity: &Identity, client: Client) {
         let log = &self.shared.audit_log;
         let refusals = match (status, self.route.info.kind) {
@@ -115,7 +118,8 @@ impl Middleware {
         }
     }
 
-    /// Reads the body of a request that is not a stream, so that a slow client holds no slot. Keep the permit while the handler runs.
+    /// Reads the body of a request that is not a stream, so that a slow client holds no slot. Keep
+    /// the permit while the handler runs.
     pub(super) async fn read_body(
         &self,
         caller: &Caller,
@@ -123,7 +127,8 @@ impl Middleware {
     ) -> Result<BodyPermit, Problem> {
         let route = &self.route.info;
         let mut permit = BodyPermit::default();
-        // An anonymous caller gets no part of the budget. Routes that need its body use `extract::Small`.
+        // An anonymous caller gets no part of the budget. Routes that need its body use
+        // `extract::Small`.
         if caller.identity != Identity::Anonymous
             && route.method != "GET"
             && !matches!(route.kind, RouteKind::Stream | RouteKind::Upload)
@@ -191,7 +196,8 @@ impl Middleware {
         }
     }
 
-    /// Calls the handler. Compression is not a layer of its own, because a layer clones and boxes the handler for each request.
+    /// Calls the handler. Compression is not a layer of its own, because a layer clones and boxes
+    /// the handler for each request.
     pub(super) async fn respond(&self, request: Request, next: Next) -> Response {
         if self.route.info.is_compressed {
             gzip::compress(&self.shared.compression, request, next).await

@@ -1,7 +1,7 @@
 //! The parameters `market` and `locale` on routes that cannot honor them.
 //!
-//! A route without parameters ignores its query string. So `PATCH /v1/variants/{id}?market=ch` would save francs as euros, and with
-//! `?locale=fr`, a French name would replace the original.
+//! A route without parameters ignores its query string. So `PATCH /v1/variants/{id}?market=ch`
+//! would save francs as euros, and with `?locale=fr`, a French name would replace the original.
 
 use axum::http::Uri;
 use percent_encoding::percent_decode_str;

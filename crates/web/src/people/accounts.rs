@@ -1,8 +1,8 @@
 //! People who sign in at an identity provider.
 //!
-//! A person is found by issuer and subject. At many providers anyone can choose their own email address, so an address never lets anyone
-//! in. It can only keep someone out: no account is linked to a person with another address, and a group adds no one whose address we
-//! already know.
+//! A person is found by issuer and subject. At many providers anyone can choose their own email
+//! address, so an address never lets anyone in. It can only keep someone out: no account is linked
+//! to a person with another address, and a group adds no one whose address we already know.
 
 use std::time::Duration;
 
@@ -48,7 +48,8 @@ impl Assertion {
             .verified_email
             .clone()?
             .ok_or(PeopleError::UnverifiedEmail)?;
-        // The Kelvin sign lowercases to `k`, so an address that is different at the provider would become a colleague's here.
+        // The Kelvin sign lowercases to `k`, so an address that is different at the provider would
+        // become a colleague's here.
         let imitates_ascii =
             |c: char| !c.is_ascii() && c.to_lowercase().any(|lower| lower.is_ascii());
         let email = normalize_email(&stated);
@@ -60,7 +61,8 @@ impl Assertion {
 }
 
 impl People {
-    /// Starts a session for the person whom the provider has confirmed. With the token of their link, it first links their account.
+    /// Starts a session for the person whom the provider has confirmed. With the token of their
+    /// link, it first links their account.
     pub async fn sign_in_with_provider(
         &self,
         assertion: Assertion,
@@ -107,7 +109,8 @@ impl People {
 
     /// Links the caller's own person to an account with the same address. Their password stays.
     ///
-    /// Only a new password or a reset unlinks an account. Otherwise, someone could swap their company's account for one that it cannot disable.
+    /// Only a new password or a reset unlinks an account. Otherwise, someone could swap their
+    /// company's account for one that it cannot disable.
     pub async fn link_account(
         &self,
         assertion: Assertion,
@@ -169,7 +172,8 @@ impl People {
         Ok(person)
     }
 
-    /// Ends the sessions and links of someone who has left their group. The person stays, because they may join it again.
+    /// Ends the sessions and links of someone who has left their group. The person stays, because
+    /// they may join it again.
     async fn shut_out(
         &self,
         mut tx: Tx,
@@ -185,7 +189,8 @@ impl People {
     }
 }
 
-/// Links an account. It must have the person's address, or it could be a private one that the company cannot disable.
+/// Links an account. It must have the person's address, or it could be a private one that the
+/// company cannot disable.
 async fn link(tx: &mut Tx, person: &mut Person, assertion: &Assertion) -> Result<(), PeopleError> {
     // The account would outlast the demo's temporary API key.
     if person.process_tag.is_some() {

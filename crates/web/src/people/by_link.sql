@@ -1,5 +1,6 @@
--- A link ends when the API key that created it is revoked or orphaned (see orphaned.sql), because a thief may have used that key.
--- The exception is a reset of the password of the key's own person: it orphans the key, but must leave a usable link.
+-- A link ends when the API key that created it is revoked or orphaned (see orphaned.sql), because a
+-- thief may have used that key. The exception is a reset of the password of the key's own person:
+-- it orphans the key, but must leave a usable link.
 WITH RECURSIVE link AS (
     SELECT person_id, creator_id FROM stanchion_web.password_links WHERE hash = $1 AND expires_at > now() AND (signs_in OR NOT $2)
 ), ancestor AS (

@@ -1,8 +1,9 @@
 //! The link that creates a new shop's first owner.
 //!
-//! The link exists only in the memory of the server that has printed it. So it ends with that process, even after a crash, and leaves nothing
-//! in the database. It needs no record of its use either: it works only while the database has no people and no API keys, and their rows
-//! are never deleted. That also ends the links of all other servers.
+//! The link exists only in the memory of the server that has printed it. So it ends with that
+//! process, even after a crash, and leaves nothing in the database. It needs no record of its use
+//! either: it works only while the database has no people and no API keys, and their rows are never
+//! deleted. That also ends the links of all other servers.
 
 use stanchion_store::StoreError;
 use subtle::ConstantTimeEq as _;
@@ -29,8 +30,8 @@ impl People {
         Ok(!found.is_empty())
     }
 
-    /// Returns the token of a link that creates the first owner, which only this value and its clones accept. There is only one such
-    /// link, so later calls return `None`.
+    /// Returns the token of a link that creates the first owner, which only this value and its
+    /// clones accept. There is only one such link, so later calls return `None`.
     pub fn create_first_owner_link(&self) -> Option<Secret> {
         let token = Secret(self.keys.new_secret(false));
         self.first_owner_link.set(self.keys.hash(&token.0)).ok()?;
@@ -46,7 +47,8 @@ impl People {
         }
     }
 
-    /// Creates the first owner with their password, and starts their session. After an error, the link can be used again.
+    /// Creates the first owner with their password, and starts their session. After an error, the
+    /// link can be used again.
     pub async fn create_first_owner(
         &self,
         token: &Secret,

@@ -33,19 +33,22 @@ pub struct Person {
     pub group: Option<String>,
     /// Time of the invitation.
     pub created_at: Timestamp,
-    /// Sender of the invitation, as `person:ID` or `key:ID`; `None` for the command line and for a group.
+    /// Sender of the invitation, as `person:ID` or `key:ID`; `None` for the command line and for a
+    /// group.
     pub created_by: Option<String>,
     /// Time of removal.
     pub removed_at: Option<Timestamp>,
 }
 
 impl Person {
-    /// Whether the person has a password. That of a group's member, which a rollback to 0.2 can have left, does not count.
+    /// Whether the person has a password. That of a group's member, which a rollback to 0.2 can
+    /// have left, does not count.
     pub fn has_password(&self) -> bool {
         self.password_hash.is_some() && self.group.is_none()
     }
 
-    /// Forgets the password, and an account that a thief could have linked with it. A group's member could not.
+    /// Forgets the password, and an account that a thief could have linked with it. A group's
+    /// member could not.
     pub(super) fn forget_credentials(&mut self) {
         self.password_hash = None;
         if self.group.is_none() {
@@ -66,8 +69,8 @@ pub struct Account {
     pub issuer: String,
     /// The account's id there, from the claim `sub`.
     pub subject: String,
-    /// The account's verified email address when it was last used; `null` if the provider confirmed none, or if it has not been used
-    /// since release 0.3.
+    /// The account's verified email address when it was last used; `null` if the provider confirmed
+    /// none, or if it has not been used since release 0.3.
     pub email: Option<String>,
 }
 
@@ -253,12 +256,14 @@ fn describe(errors: &[(&str, &str)]) -> String {
     sentences.join("; ")
 }
 
-/// Returns an email address as it is stored, so that `Ada@Shop.example` signs in as `ada@shop.example`.
+/// Returns an email address as it is stored, so that `Ada@Shop.example` signs in as
+/// `ada@shop.example`.
 pub fn normalize_email(email: &str) -> String {
     email.trim().to_lowercase()
 }
 
-/// We send no mail, so this only catches slips, such as a name in the wrong field or a pasted zero-width space.
+/// We send no mail, so this only catches slips, such as a name in the wrong field or a pasted
+/// zero-width space.
 pub(super) fn is_email(text: &str) -> bool {
     let has_both_parts = text
         .split_once('@')

@@ -1,7 +1,8 @@
--- Lists those of the API keys in $1 that are orphaned. Only the first key of a chain names its person and is marked, so the query walks up
--- to that one, and down again. It visits no key twice in one direction, however long the chains are.
--- `restore --end passwords` marks no keys, and neither did release 0.2, so the person's current state counts too.
--- We never hear when someone leaves a group, so the keys of a group's member are orphaned from the start.
+-- Lists those of the API keys in $1 that are orphaned. Only the first key of a chain names its
+-- person and is marked, so the query walks up to that one, and down again. It visits no key twice
+-- in one direction, however long the chains are. `restore --end passwords` marks no keys, and
+-- neither did release 0.2, so the person's current state counts too. We never hear when someone
+-- leaves a group, so the keys of a group's member are orphaned from the start.
 WITH RECURSIVE ancestor AS (
     SELECT id, creator_key, creator_person, orphaned_at FROM stanchion_web.keys WHERE id {in ids $1}
     UNION

@@ -28,7 +28,8 @@ const SESSIONS_OF: &str = "SELECT id, id = $1 AS is_current, address, user_agent
     WHERE person_id = (SELECT person_id FROM stanchion_web.sessions WHERE id = $1) AND expires_at > now() ORDER BY created_at DESC";
 const MAX_USER_AGENT_CHARS: usize = 256;
 
-/// Begins a transaction that no other writer of people runs beside. SQLite has only one writer anyway.
+/// Begins a transaction that no other writer of people runs beside. SQLite has only one writer
+/// anyway.
 pub(super) async fn lock(store: &Store) -> Result<Tx, StoreError> {
     let mut tx = store.begin().await?;
     if matches!(tx.kind(), TxKind::Postgres(_)) {
@@ -79,7 +80,8 @@ pub(super) async fn find_by_account(
     find_one(tx, find).await
 }
 
-/// Whether a removed person had this account or address. Only a group's new member needs this, so it may read all people.
+/// Whether a removed person had this account or address. Only a group's new member needs this, so
+/// it may read all people.
 pub(super) async fn was_removed(
     tx: &mut Tx,
     account: &Account,
@@ -189,7 +191,8 @@ pub(super) async fn remove(tx: &mut Tx, id: Uuid) -> Result<(), StoreError> {
     execute(tx, Query::new("person_remove", sql).bind(id)).await
 }
 
-/// Lists the owners who can sign in for good. Someone with a role from a group may have left it without our knowledge.
+/// Lists the owners who can sign in for good. Someone with a role from a group may have left it
+/// without our knowledge.
 pub(super) async fn lasting_owners(
     tx: &mut Tx,
     methods: &SignInMethods,
@@ -276,8 +279,9 @@ pub(super) async fn delete_link(tx: &mut Tx, person: Uuid) -> Result<(), StoreEr
     execute(tx, Query::new("link_use", sql).bind(person)).await
 }
 
-/// Deletes a person's sessions and returns their ids. Also deletes their link, and those that they created for others and may have kept.
-/// Their API keys stay orphaned for good, even if the person becomes an owner again.
+/// Deletes a person's sessions and returns their ids. Also deletes their link, and those that they
+/// created for others and may have kept. Their API keys stay orphaned for good, even if the person
+/// becomes an owner again.
 pub(super) async fn end_access(tx: &mut Tx, person: Uuid) -> Result<Vec<Uuid>, StoreError> {
     execute(tx, Query::new("key_orphan", ORPHAN_KEYS).bind(person)).await?;
     execute(tx, Query::new("link_delete", DELETE_LINKS).bind(person)).await?;
@@ -360,7 +364,8 @@ pub(super) async fn delete_session(tx: &mut Tx, id: Uuid) -> Result<(), StoreErr
     execute(tx, Query::new("session_delete", sql).bind(id)).await
 }
 
-/// Deletes the session of a cookie, and returns its id. The table has at most ten rows for each person, so it needs no index for this.
+/// Deletes the session of a cookie, and returns its id. The table has at most ten rows for each
+/// person, so it needs no index for this.
 pub(super) async fn delete_session_by_hash(
     tx: &mut Tx,
     hash: [u8; 32],

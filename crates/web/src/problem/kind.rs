@@ -1,6 +1,7 @@
 use axum::http::StatusCode;
 
-/// Type of an error. Each one has a section in `docs/problems.md`. A module adds its own with [`problem_kinds!`](crate::problem_kinds).
+/// Type of an error. Each one has a section in `docs/problems.md`. A module adds its own with
+/// [`problem_kinds!`](crate::problem_kinds).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct ProblemKind {
     name: &'static str,
@@ -8,7 +9,8 @@ pub struct ProblemKind {
     title: &'static str,
 }
 
-/// Declares problem types as constants of a type, each with the name in its `type`, its status and its title. `ALL` lists them.
+/// Declares problem types as constants of a type, each with the name in its `type`, its status and
+/// its title. `ALL` lists them.
 #[macro_export]
 macro_rules! problem_kinds {
     (impl $owner:ident; $($(#[doc = $doc:literal])+ $constant:ident = $name:literal, $status:ident, $title:literal;)+) => {

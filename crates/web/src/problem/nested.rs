@@ -3,7 +3,8 @@ use serde_json::Value;
 
 use super::Problem;
 
-/// Error of one item, in the format of RFC 9457. It has no `instance`, because the items of a request share its id.
+/// Error of one item, in the format of RFC 9457. It has no `instance`, because the items of a
+/// request share its id.
 #[derive(Serialize)]
 pub struct NestedProblem(Value);
 

@@ -20,7 +20,8 @@ pub struct ProblemSchema {
     status: u16,
     /// Explanation of this occurrence.
     detail: Option<String>,
-    /// Request id, as in `X-Request-Id`. It is missing from a problem that describes a single item in a response.
+    /// Request id, as in `X-Request-Id`. It is missing from a problem that describes a single item
+    /// in a response.
     #[schema(example = "0193a1f0-6a5c-7c3e-8f00-5b1d6b0f9a11")]
     instance: Option<String>,
     /// Invalid fields.

@@ -1,4 +1,5 @@
-//! The names of ignored fields. Clients choose them, so they are escaped and bounded before they reach a header or a terminal.
+//! The names of ignored fields. Clients choose them, so they are escaped and bounded before they
+//! reach a header or a terminal.
 
 use std::fmt;
 
@@ -8,7 +9,8 @@ use stanchion_kernel::json::push_field;
 use utoipa::openapi::path::Operation;
 use utoipa::openapi::{Header, RefOr};
 
-/// Largest length of the list, without its last `...`. By default, nginx allows 4 KiB for all headers of a response.
+/// Largest length of the list, without its last `...`. By default, nginx allows 4 KiB for all
+/// headers of a response.
 const MAX_BYTES: usize = 1_000;
 /// Number of characters after which a name is cut off.
 const MAX_NAME_CHARS: usize = 64;
@@ -21,10 +23,12 @@ const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
 const DESCRIPTION: &str = "Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, \
     /variants/*/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...`";
 
-/// The unknown fields that were removed from a document. It is displayed as printable ASCII, such as `/badge, /variants/*/badge`.
+/// The unknown fields that were removed from a document. It is displayed as printable ASCII, such
+/// as `/badge, /variants/*/badge`.
 #[derive(Debug, Default)]
 pub struct IgnoredFields {
-    /// JSON Pointers with `*` for each index, so that one new field of 2,048 variants leaves room for the others.
+    /// JSON Pointers with `*` for each index, so that one new field of 2,048 variants leaves room
+    /// for the others.
     paths: Vec<String>,
     is_truncated: bool,
 }

@@ -1,4 +1,5 @@
-//! Reads the fields of a type from its OpenAPI schema, so that no second list of them can fall behind.
+//! Reads the fields of a type from its OpenAPI schema, so that no second list of them can fall
+//! behind.
 
 use std::collections::HashMap;
 

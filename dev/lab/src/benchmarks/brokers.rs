@@ -30,7 +30,8 @@ const SAMPLES: u64 = WARM_UP_SAMPLES + 200;
 /// Options of the benchmark.
 #[derive(clap::Args)]
 pub(crate) struct Options {
-    /// Number of messages for an intake rate; with more, a source would reach its default `max_backlog`
+    /// Number of messages for an intake rate; with more, a source would reach its default
+    /// `max_backlog`
     #[arg(long, default_value_t = 60_000, value_parser = clap::value_parser!(u64).range(20_000..=60_000))]
     messages: u64,
     /// Directory for the report
@@ -88,7 +89,8 @@ impl Bench {
         report.row(what, measured, beside, target.unwrap_or_default(), is_met);
     }
 
-    /// Reports the time from the start of `cause` to the end of `effect`, which waits already. Both get the number of the sample.
+    /// Reports the time from the start of `cause` to the end of `effect`, which waits already. Both
+    /// get the number of the sample.
     async fn latencies(
         &self,
         what: &str,

@@ -32,7 +32,8 @@ pub(crate) struct Options {
     /// Run only these drills
     #[arg(long, value_enum, value_delimiter = ',')]
     drills: Vec<drills::Drill>,
-    /// Number of recordings of each fault. Even draws run beside a busy CPU, and those after the second are held out
+    /// Number of recordings of each fault. Even draws run beside a busy CPU, and those after the
+    /// second are held out
     #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..))]
     draws: u32,
     /// Draw that is replayed to servers [default: the last]
@@ -41,7 +42,8 @@ pub(crate) struct Options {
     /// Directory for the report of each drill
     #[arg(long, value_name = "DIRECTORY")]
     reports: Option<PathBuf>,
-    /// Directory that keeps the recordings, with a subdirectory for each draw; only missing ones are recorded
+    /// Directory that keeps the recordings, with a subdirectory for each draw; only missing ones
+    /// are recorded
     #[arg(long, value_name = "DIRECTORY")]
     recordings: Option<PathBuf>,
     /// Directory that keeps the public cases as the files that the binary reads

@@ -13,12 +13,14 @@ use crate::tool;
 
 const WARM_UP: usize = 50;
 const REQUESTS: usize = 500;
-/// Callgrind's options for a cached read, which never leaves its connection's task. Counting only there leaves out all timers.
+/// Callgrind's options for a cached read, which never leaves its connection's task. Counting only
+/// there leaves out all timers.
 const READS: [&str; 2] = [
     "--toggle-collect=stanchion_web::listener::connection::serve::{{closure}}",
     "--collect-atstart=no",
 ];
-/// A write also runs in other tasks and threads, so everything counts except the most expensive timer, which renders the metrics.
+/// A write also runs in other tasks and threads, so everything counts except the most expensive
+/// timer, which renders the metrics.
 const WRITES: [&str; 2] = [
     "--toggle-collect=*PrometheusHandle::render",
     "--collect-atstart=yes",
@@ -61,7 +63,8 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     report.write(&options.out, "instructions")
 }
 
-/// Measures the requests with these methods. Callgrind numbers its dumps, and appends the number to the name `dumps`.
+/// Measures the requests with these methods. Callgrind numbers its dumps, and appends the number to
+/// the name `dumps`.
 async fn measure(
     server: &Server,
     key: &str,

@@ -24,10 +24,12 @@ pub(crate) struct Options {
     /// Number of variants
     #[arg(long, default_value_t = 10_000)]
     variants: usize,
-    /// Run only the comparisons with these tools: `pocketbase`, `river`, `graphile-worker`, `gubernator`, `meilisearch` or `vendure`
+    /// Run only the comparisons with these tools: `pocketbase`, `river`, `graphile-worker`,
+    /// `gubernator`, `meilisearch` or `vendure`
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
-    /// Directory with `catalog.ndjson` and `queries.txt` for the search; without it, demo products are generated
+    /// Directory with `catalog.ndjson` and `queries.txt` for the search; without it, demo products
+    /// are generated
     #[arg(long)]
     catalog: Option<PathBuf>,
     /// Directory for the report

@@ -1,4 +1,5 @@
-//! The everyday work of a shop on a large catalog: single journeys beside plain SQL, and all of them together.
+//! The everyday work of a shop on a large catalog: single journeys beside plain SQL, and all of
+//! them together.
 
 pub(super) mod day;
 mod expiry;
@@ -49,8 +50,9 @@ pub(crate) struct Options {
     /// Number of holds that expire at once.
     #[arg(long, default_value_t = 100_000)]
     holds: u32,
-    /// Measures only the parts whose names contain one of these strings. A name is `postgresql` or `sqlite`, a slash, and `search`, `day`,
-    /// `network/{day,cart}`, `journeys/{cart,order,checkout,reprice,create}`, `expiry` or `locations`.
+    /// Measures only the parts whose names contain one of these strings. A name is `postgresql` or
+    /// `sqlite`, a slash, and `search`, `day`, `network/{day,cart}`,
+    /// `journeys/{cart,order,checkout,reprice,create}`, `expiry` or `locations`.
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
     /// Directory for the results.
@@ -73,7 +75,8 @@ enum Part {
 }
 
 impl Part {
-    /// Lists the parts in their order. Searches come before the catalog grows, and the locations last because they slow down carts.
+    /// Lists the parts in their order. Searches come before the catalog grows, and the locations
+    /// last because they slow down carts.
     fn all(database: Database) -> Vec<Self> {
         let mut parts = vec![Self::Search, Self::Day];
         if database == Database::Postgresql {
@@ -109,7 +112,8 @@ pub(super) struct Bench {
     settings: &'static [(&'static str, &'static str)],
 }
 
-/// Servers with a catalog and stock. There is one server, except in the measurements across a network.
+/// Servers with a catalog and stock. There is one server, except in the measurements across a
+/// network.
 pub(super) struct Shop<'a> {
     bench: &'a Bench,
     servers: Vec<Server>,

@@ -20,7 +20,8 @@ use crate::server::Binary;
 use crate::summary::median;
 
 const SAMPLES: u32 = 60;
-/// The default of 30 minutes would still be filling in the second third of the run, which looks like a leak.
+/// The default of 30 minutes would still be filling in the second third of the run, which looks
+/// like a leak.
 const SETTINGS: &[(&str, &str)] = &[("STANCHION_INCIDENT__WINDOW_MINUTES", "10")];
 const MIB: f64 = 1024.0 * 1024.0;
 const COLORS: [RGBColor; 2] = [RGBColor(31, 119, 180), RGBColor(255, 127, 14)];
@@ -33,7 +34,8 @@ pub(crate) struct Options {
     /// Duration of the soak test in seconds.
     #[arg(long, default_value_t = 3600, value_parser = clap::value_parser!(u32).range(3..))]
     duration: u32,
-    /// The highest rates of the shop day, if you know them from `cargo lab shop`. Otherwise they are measured first.
+    /// The highest rates of the shop day, if you know them from `cargo lab shop`. Otherwise they
+    /// are measured first.
     #[arg(long, num_args = 2, value_names = ["POSTGRESQL", "SQLITE"], value_parser = clap::value_parser!(u32).range(4..))]
     highest_rates: Vec<u32>,
     /// Directory for the report and its figure.
@@ -57,7 +59,8 @@ struct Sample {
 struct Series {
     title: &'static str,
     value: fn(&Sample) -> f64,
-    /// The largest growth from the second third of the run to the last that counts as noise; `None` if it may grow.
+    /// The largest growth from the second third of the run to the last that counts as noise; `None`
+    /// if it may grow.
     tolerance: Option<f64>,
 }
 

@@ -22,8 +22,8 @@ pub(crate) struct Options {
     /// Duration of each cell, in seconds.
     #[arg(long, default_value_t = 3)]
     seconds: u32,
-    /// Measures only the parts whose names contain one of these strings, such as `postgresql/hot/64/batched`, `sqlite`
-    /// or `http`.
+    /// Measures only the parts whose names contain one of these strings, such as
+    /// `postgresql/hot/64/batched`, `sqlite` or `http`.
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
     /// The directory for the report.

@@ -1,5 +1,5 @@
-//! `bare_hyper ADDRESS BODY` returns one body to every request, without routing, middleware or telemetry. It shows how much of a
-//! request's cost is in hyper, tokio and the kernel.
+//! `bare_hyper ADDRESS BODY` returns one body to every request, without routing, middleware or
+//! telemetry. It shows how much of a request's cost is in hyper, tokio and the kernel.
 
 use std::io;
 

@@ -5,7 +5,8 @@ use anyhow::Context as _;
 
 use crate::tool;
 
-/// Runs a script with prepared statements in the database of `url`, and returns its transactions per second.
+/// Runs a script with prepared statements in the database of `url`, and returns its transactions
+/// per second.
 pub(crate) fn run(url: &str, script: &str, clients: u32, seconds: u32) -> anyhow::Result<f64> {
     let directory = tempfile::tempdir()?;
     let file = directory.path().join("script.sql");

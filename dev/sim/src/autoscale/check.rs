@@ -8,9 +8,11 @@ use crate::Breach;
 const OVERSHOOT: f64 = 1.2;
 /// Time that the autoscaler has to learn the load; it is not checked before.
 const LEARNING: Duration = Duration::from_mins(2);
-/// Time that a backlog may take longer than the time to drain, because workers have to start and arrivals are averaged.
+/// Time that a backlog may take longer than the time to drain, because workers have to start and
+/// arrivals are averaged.
 const SLACK: Duration = Duration::from_mins(2);
-/// Number of times that the number of workers may change its direction between two changes of the load.
+/// Number of times that the number of workers may change its direction between two changes of the
+/// load.
 const TURNS: usize = 1;
 /// Like [`TURNS`], but changes by a single worker count too.
 const SMALL_TURNS: usize = 5;
@@ -42,8 +44,8 @@ fn overshoot(history: &History) -> Result<(), Breach> {
     Ok(())
 }
 
-/// Some time after a change of the load, there are at most 1.2 times as many workers as the arrivals need, plus one, or as many
-/// as the running jobs need.
+/// Some time after a change of the load, there are at most 1.2 times as many workers as the
+/// arrivals need, plus one, or as many as the running jobs need.
 fn settles(history: &History) -> Result<(), Breach> {
     for phase in phases(history) {
         let Some(first) = phase.first() else { continue };
@@ -61,7 +63,8 @@ fn settles(history: &History) -> Result<(), Breach> {
     Ok(())
 }
 
-/// A backlog that needs at least one more worker, and a tenth more than the arrivals, is drained in time.
+/// A backlog that needs at least one more worker, and a tenth more than the arrivals, is drained in
+/// time.
 fn drains(history: &History) -> Result<(), Breach> {
     let mut since = None;
     for moment in &history.moments {
@@ -77,8 +80,8 @@ fn drains(history: &History) -> Result<(), Breach> {
     Ok(())
 }
 
-/// No worker is stopped while it runs a job. This holds only for workers that run one job at a time: several running jobs may
-/// need fewer workers than they are spread over.
+/// No worker is stopped while it runs a job. This holds only for workers that run one job at a
+/// time: several running jobs may need fewer workers than they are spread over.
 fn interrupts(history: &History) -> Result<(), Breach> {
     for moment in &history.moments {
         if moment.interrupted > 0 && history.slots == 1 {
@@ -89,7 +92,8 @@ fn interrupts(history: &History) -> Result<(), Breach> {
     Ok(())
 }
 
-/// Between two changes of the load, the number of workers changes its direction at most [`TURNS`] times.
+/// Between two changes of the load, the number of workers changes its direction at most [`TURNS`]
+/// times.
 fn oscillation(history: &History) -> Result<(), Breach> {
     for phase in phases(history) {
         for (swing, maximum) in [(2, TURNS), (1, SMALL_TURNS)] {
@@ -102,7 +106,8 @@ fn oscillation(history: &History) -> Result<(), Breach> {
     Ok(())
 }
 
-/// Returns the moments at which the number of workers has changed its direction by at least `swing` workers.
+/// Returns the moments at which the number of workers has changed its direction by at least `swing`
+/// workers.
 fn turns(phase: &[Moment], swing: u32) -> impl Iterator<Item = &Moment> {
     let mut going = None;
     let mut furthest = phase.first().map_or(0, |first| first.wanted);

@@ -96,7 +96,8 @@ impl Run {
         }
     }
 
-    /// Enqueues the jobs that arrive in a tick and returns their number, which has a Poisson distribution.
+    /// Enqueues the jobs that arrive in a tick and returns their number, which has a Poisson
+    /// distribution.
     fn arrive(&mut self, now: Duration) -> u64 {
         let mut left = self.arrivals.per_s(now) * TICK.as_secs_f64();
         let mut jobs = self.arrivals.burst(now);

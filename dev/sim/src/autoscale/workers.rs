@@ -63,13 +63,15 @@ impl Workers {
         }
     }
 
-    /// Returns the number of jobs that workers hold, including dead workers whose leases have not expired.
+    /// Returns the number of jobs that workers hold, including dead workers whose leases have not
+    /// expired.
     pub(super) fn in_flight(&self) -> u64 {
         let running = self.workers.iter().map(|worker| worker.jobs.len() as u64);
         running.sum::<u64>() + self.held.iter().map(|(_, jobs)| jobs).sum::<u64>()
     }
 
-    /// Returns the number of workers that were not told to stop, including those that are still starting.
+    /// Returns the number of workers that were not told to stop, including those that are still
+    /// starting.
     pub(super) fn wanted(&self) -> usize {
         let wanted = self
             .workers
@@ -78,7 +80,8 @@ impl Workers {
         wanted.count()
     }
 
-    /// Starts or stops workers, those with the fewest jobs first. Returns how many of the stopped workers had jobs.
+    /// Starts or stops workers, those with the fewest jobs first. Returns how many of the stopped
+    /// workers had jobs.
     pub(super) fn scale(&mut self, to: u32, now: Duration) -> u64 {
         let to = to as usize;
         while self.wanted() < to {

@@ -8,7 +8,8 @@ use stanchion_jobs::load::Load;
 pub enum Wrong {
     /// Follows the demand up and down at once, without averages.
     NoHysteresis,
-    /// Adds workers for the same backlog in each measurement, while the first ones are still starting.
+    /// Adds workers for the same backlog in each measurement, while the first ones are still
+    /// starting.
     AddsUp,
     /// Ignores the backlog.
     IgnoresBacklog,

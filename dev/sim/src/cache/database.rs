@@ -15,7 +15,8 @@ const CONNECTIONS: usize = 32;
 pub(super) struct Database {
     pub(super) time: Arc<VirtualTime>,
     entropy: Entropy,
-    /// Mean time of a message between a server and the database or Redis. The times are distributed exponentially.
+    /// Mean time of a message between a server and the database or Redis. The times are distributed
+    /// exponentially.
     message_time: Duration,
     load_time: Duration,
     versions: Vec<AtomicUsize>,
@@ -83,7 +84,8 @@ impl Database {
         self.query(Duration::ZERO, save).await;
     }
 
-    /// Runs a query, which takes effect when it arrives, and then keeps its connection busy for `work`.
+    /// Runs a query, which takes effect when it arrives, and then keeps its connection busy for
+    /// `work`.
     pub(super) async fn query<T>(&self, work: Duration, effect: impl FnOnce() -> T) -> T {
         let _connection = self.connections.acquire().await;
         self.message().await;

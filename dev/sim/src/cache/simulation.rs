@@ -78,7 +78,8 @@ pub struct Run {
     pub rate: f64,
     /// Share of the requests that write, from 0 to 1.
     pub write_share: f64,
-    /// Share of the messages after a commit that are lost: commands for Redis, or notifications of the change feed.
+    /// Share of the messages after a commit that are lost: commands for Redis, or notifications of
+    /// the change feed.
     pub lost_share: f64,
     /// Mean round trip to the database or to Redis.
     pub round_trip: Duration,
@@ -285,7 +286,8 @@ impl Fleet {
         version
     }
 
-    /// Saves the changes of a write-back cache until the crash. A product that is written again meanwhile stays unsaved.
+    /// Saves the changes of a write-back cache until the crash. A product that is written again
+    /// meanwhile stays unsaved.
     async fn save_regularly(self: Arc<Self>) {
         let time = &self.database.time;
         while time.now() + SAVE_INTERVAL < self.run.duration {

@@ -1,6 +1,8 @@
-//! A cache as it is usually built: entries expire, and the server that writes removes or replaces the entry after the commit.
+//! A cache as it is usually built: entries expire, and the server that writes removes or replaces
+//! the entry after the commit.
 //!
-//! It has the common protections against a stampede: single flight, TTL jitter, early refresh and a concurrency limit.
+//! It has the common protections against a stampede: single flight, TTL jitter, early refresh and a
+//! concurrency limit.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};

@@ -9,9 +9,11 @@ use stanchion_kernel::{Clock, ManualClock, Timestamp};
 
 use crate::lock;
 
-/// Time that advances to the next timer as soon as all tasks wait. Hours take seconds, and results do not depend on the machine.
+/// Time that advances to the next timer as soon as all tasks wait. Hours take seconds, and results
+/// do not depend on the machine.
 ///
-/// Tokio's paused time rounds each wait up to a millisecond, which is longer than a message takes here.
+/// Tokio's paused time rounds each wait up to a millisecond, which is longer than a message takes
+/// here.
 pub(super) struct VirtualTime {
     clock: Clock,
     control: ManualClock,

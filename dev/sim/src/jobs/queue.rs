@@ -22,7 +22,8 @@ pub(super) struct Job {
     pub(super) failures: u32,
     /// Number of leases that it lost while it ran alone.
     pub(super) lone_losses: u32,
-    /// For a job that is suspected of a crash, the largest number of jobs that its next worker may hold.
+    /// For a job that is suspected of a crash, the largest number of jobs that its next worker may
+    /// hold.
     pub(super) group_limit: Option<usize>,
 }
 
@@ -59,7 +60,8 @@ impl Queue {
         self.scheduled.entry(job.run_at).or_default().push(job);
     }
 
-    /// Lets workers claim the jobs whose time has come. Returns how many of them are retries after a failure.
+    /// Lets workers claim the jobs whose time has come. Returns how many of them are retries after
+    /// a failure.
     pub(super) fn advance(&mut self, now: Duration) -> u64 {
         let mut retries = 0;
         while let Some(next) = self.scheduled.first_entry()

@@ -15,7 +15,8 @@ use crate::random::Random;
 
 /// Step of the simulation. It is also the duration of an attempt during the outage.
 const TICK: Duration = Duration::from_millis(20);
-/// Time in which every attempt fails, and counts as an ordinary failure. The import arrives at its start.
+/// Time in which every attempt fails, and counts as an ordinary failure. The import arrives at its
+/// start.
 pub(super) const OUTAGE: Range<Duration> = Duration::from_secs(10)..Duration::from_secs(50);
 /// Time in which uploads arrive. The simulation goes on until all jobs have ended.
 const UPLOADS: Range<Duration> = Duration::from_secs(5)..Duration::from_mins(4);
@@ -208,7 +209,8 @@ impl Run {
         let is_outage = OUTAGE.contains(&now);
         let ready = self.workers.iter_mut().filter(|one| one.is_ready(now));
         for (index, worker) in ready.enumerate() {
-            // One worker stops taking other jobs, or it would never have room for a suspect that must run alone.
+            // One worker stops taking other jobs, or it would never have room for a suspect that
+            // must run alone.
             let jobs = if index == 0 && !self.queue.suspects.is_empty() {
                 worker.claim_suspect(&mut self.queue).into_iter().collect()
             } else {

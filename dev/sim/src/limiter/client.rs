@@ -29,8 +29,8 @@ pub(super) struct Demand {
 }
 
 impl Demand {
-    /// Repeats three phases: a low demand, so that servers get leases; no demand, until buckets are full and leases are about to
-    /// expire; and a high demand.
+    /// Repeats three phases: a low demand, so that servers get leases; no demand, until buckets are
+    /// full and leases are about to expire; and a high demand.
     pub(super) fn of(random: &Random, lifetime: Duration, now: Duration) -> Self {
         let until = now + random.millis(2500, 5000);
         let mut since = now;

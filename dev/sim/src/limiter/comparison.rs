@@ -1,7 +1,8 @@
 //! `cargo sim limiter`: the ways to share a limit, and a failover.
 //!
-//! Each way serves two clients, one after the other. The greedy one sends far more than its limit, which shows how many tokens get through
-//! beyond it. The polite one sends only the requests that an exact bucket admits, so each denial that it gets is wrong.
+//! Each way serves two clients, one after the other. The greedy one sends far more than its limit,
+//! which shows how many tokens get through beyond it. The polite one sends only the requests that
+//! an exact bucket admits, so each denial that it gets is wrong.
 
 mod fleet;
 mod gossip;

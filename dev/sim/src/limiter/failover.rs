@@ -48,7 +48,8 @@ async fn crash(world: &World) {
     world.pair().follow(old);
 }
 
-/// The replica is promoted by a command. The old primary continues until it notices its missing replica or is reconfigured.
+/// The replica is promoted by a command. The old primary continues until it notices its missing
+/// replica or is reconfigured.
 async fn command(world: &World) {
     let random = &world.random;
     let old = world.pair().elected();
@@ -58,7 +59,8 @@ async fn command(world: &World) {
     world.pair().follow(old);
 }
 
-/// A partition separates the primary and some servers. Other servers reach both nodes. The replica is usually promoted.
+/// A partition separates the primary and some servers. Other servers reach both nodes. The replica
+/// is usually promoted.
 async fn partition(world: &World) {
     let random = &world.random;
     let old = world.pair().elected();

@@ -11,7 +11,8 @@ pub struct History {
     pub seed: u64,
     /// Limits of the buckets.
     pub limits: Vec<Limit>,
-    /// Speed of the fastest clock of a node, in millionths; at least one million. Buckets fill by the clock of a node.
+    /// Speed of the fastest clock of a node, in millionths; at least one million. Buckets fill by
+    /// the clock of a node.
     pub fastest: u64,
     /// Events in order.
     pub events: Vec<Event>,

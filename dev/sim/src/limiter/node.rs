@@ -1,4 +1,5 @@
-//! A node of the store: a Redis with the rules of the limiter's script, or a database. Pure: `now` is an argument.
+//! A node of the store: a Redis with the rules of the limiter's script, or a database. Pure: `now`
+//! is an argument.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

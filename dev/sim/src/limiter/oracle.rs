@@ -90,7 +90,8 @@ fn admits_no_more_than_the_limit(history: &History, bucket: usize) -> Result<(),
 
 /// The fastest clock of a node, which determines the tokens of the rate.
 ///
-/// A forward step adds the tokens of its length, and leases expire earlier by the same time, so it counts twice.
+/// A forward step adds the tokens of its length, and leases expire earlier by the same time, so it
+/// counts twice.
 struct NodeClock {
     speed: u64,
     /// Time and length of each forward step.

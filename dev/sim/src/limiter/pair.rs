@@ -1,5 +1,5 @@
-//! A primary and a replica: asynchronous replication, the fence of a primary without replicas, and promotions. Pure: moments are
-//! arguments.
+//! A primary and a replica: asynchronous replication, the fence of a primary without replicas, and
+//! promotions. Pure: moments are arguments.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -140,8 +140,8 @@ impl Pair {
         }
     }
 
-    /// Disconnects the replica. The primary heard from it `silent` ago, and looks for missing replicas once per tick. The maximum lag
-    /// is one tick.
+    /// Disconnects the replica. The primary heard from it `silent` ago, and looks for missing
+    /// replicas once per tick. The maximum lag is one tick.
     pub(super) fn cut(&mut self, now: Duration, silent: Duration, look: Duration) {
         self.deliver(now);
         self.link = None;
@@ -172,7 +172,8 @@ impl Pair {
         self.members[self.elected].is_up = is_up;
     }
 
-    /// Promotes the other node. The old primary does not know this. The new one refuses writes until it has a replica.
+    /// Promotes the other node. The old primary does not know this. The new one refuses writes
+    /// until it has a replica.
     pub(super) fn promote(&mut self) -> Which {
         self.link = None;
         self.elected = 1 - self.elected;

@@ -109,7 +109,8 @@ impl Servers {
         self.call_with(None, number, purpose, parts).await.0
     }
 
-    /// Calls a server, optionally with a changed limit. Returns the outcome and the longest `retry_after`.
+    /// Calls a server, optionally with a changed limit. Returns the outcome and the longest
+    /// `retry_after`.
     pub(super) async fn call_with(
         &self,
         changed: Option<&Limit>,

@@ -11,7 +11,8 @@ use super::node::NodeConfig;
 use super::wrong::Wrong;
 use crate::random::Random;
 
-/// Ticks after which an old primary has noticed its missing replica: one tick of maximum lag, and up to two until its next check.
+/// Ticks after which an old primary has noticed its missing replica: one tick of maximum lag, and
+/// up to two until its next check.
 const FOUND_MISSING: u32 = 3;
 
 /// Configuration that depends on the seed.
@@ -33,7 +34,8 @@ pub(super) struct Setup {
     pub(super) store: Store,
 }
 
-/// Buckets: index of the limit, and key. The first limit is leased, the second one is too small for leases.
+/// Buckets: index of the limit, and key. The first limit is leased, the second one is too small for
+/// leases.
 pub(super) const BUCKETS: [(usize, &str); 3] = [(0, "a"), (0, "b"), (1, "a")];
 
 impl Setup {

@@ -17,14 +17,16 @@ use crate::time::on_paused_time;
 
 /// Time after which all delayed messages have arrived.
 const ARRIVED: Duration = Duration::from_secs(2);
-/// Duration of the demand measurement in fill times of a bucket. Unspent leases at its end are then insignificant.
+/// Duration of the demand measurement in fill times of a bucket. Unspent leases at its end are then
+/// insignificant.
 const FILLS: u32 = 5;
 /// Its minimum duration in horizons of leases.
 const HORIZONS: u32 = 30;
 /// Calls of each server in that time.
 const OFTEN: u32 = 150;
 
-/// A simulation of clients and servers that share limits, with faults. The seed determines everything.
+/// A simulation of clients and servers that share limits, with faults. The seed determines
+/// everything.
 #[derive(Clone, Copy, Debug)]
 pub struct Simulation {
     /// The seed.
@@ -183,7 +185,8 @@ async fn demand(servers: &Arc<Servers>) {
     });
 }
 
-/// Lowers and raises a limit while its only caller waits for `retry_after`. No version exceeds the rule that the oracle checks.
+/// Lowers and raises a limit while its only caller waits for `retry_after`. No version exceeds the
+/// rule that the oracle checks.
 async fn changes(servers: &Servers) {
     let world = &servers.world;
     let random = &servers.world.random;
@@ -195,7 +198,8 @@ async fn changes(servers: &Servers) {
     let ahead = world.setup.clock_error;
     let mut history = LimitHistory::new(clock.now(), first.shape());
     for seconds in [1000, 1, 30, 2] {
-        // The clock that dates a change is ahead of the store, but by less than the time between two changes.
+        // The clock that dates a change is ahead of the store, but by less than the time between
+        // two changes.
         world.time.pass(2 * ahead).await;
         let at = clock.now().saturating_add(ahead);
         let rate = Rate::new(first.rate().tokens(), Duration::from_secs(seconds));

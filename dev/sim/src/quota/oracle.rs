@@ -69,7 +69,8 @@ impl Oracle {
         Ok(())
     }
 
-    /// Returns the period that pays: the current one, or a later one in which the key has already taken tokens.
+    /// Returns the period that pays: the current one, or a later one in which the key has already
+    /// taken tokens.
     fn period_of(&self, key: &str) -> Date {
         let today = self.now.to_zoned(self.zone.clone()).date();
         let current = match self.period {

@@ -172,7 +172,8 @@ impl SimStore {
         Ok(outcomes)
     }
 
-    /// Sends a commit and waits for its response. The database finishes the commit even if the caller goes away.
+    /// Sends a commit and waits for its response. The database finishes the commit even if the
+    /// caller goes away.
     async fn commit(
         &self,
         plan: Plan,

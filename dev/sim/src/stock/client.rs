@@ -24,7 +24,8 @@ pub(crate) struct Client {
 }
 
 impl Client {
-    /// Makes a number of requests, one after another. Between them it switches the counting of SKUs on and off.
+    /// Makes a number of requests, one after another. Between them it switches the counting of SKUs
+    /// on and off.
     pub(crate) async fn run(self, requests: u64) {
         let random = self.servers.random().clone();
         for _ in 0..requests {
@@ -48,7 +49,8 @@ impl Client {
         }
     }
 
-    /// Makes a brief reservation, and lets two changes of it race with each other and with a sweeper.
+    /// Makes a brief reservation, and lets two changes of it race with each other and with a
+    /// sweeper.
     async fn race(&self) {
         let Response::Reservation(made) = self.once(&self.workload.brief()).await else {
             return;

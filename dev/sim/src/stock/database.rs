@@ -1,7 +1,8 @@
 //! A database in memory with row locks, unique keys and atomic commits.
 //!
-//! It behaves like PostgreSQL under READ COMMITTED. A statement that waited for a lock sees the latest version of the row, but
-//! no row that was added during the wait. An insert waits for another transaction that inserts the same key.
+//! It behaves like PostgreSQL under READ COMMITTED. A statement that waited for a lock sees the
+//! latest version of the row, but no row that was added during the wait. An insert waits for
+//! another transaction that inserts the same key.
 
 mod locks;
 mod seen;
@@ -77,7 +78,8 @@ impl Database {
         seen
     }
 
-    /// Locks the rows and reservations of a batch and reads its values. The switches are read before the wait.
+    /// Locks the rows and reservations of a batch and reads its values. The switches are read
+    /// before the wait.
     pub(crate) async fn lock(&self, held: &mut Held, batch: &Batch) -> Result<Seen, StoreError> {
         let before = self.see(batch);
         let skus: Vec<String> = before.view.rows.iter().map(|row| row.sku.clone()).collect();
@@ -139,7 +141,8 @@ impl Database {
         }
     }
 
-    /// Switches the counting of a SKU on or off. Like the update of a product, it takes no lock of the stock.
+    /// Switches the counting of a SKU on or off. Like the update of a product, it takes no lock of
+    /// the stock.
     pub(crate) fn switch(&self, sku: String, is_counted: bool) {
         let uncounted = &mut lock(&self.tables).uncounted;
         uncounted.remove(&sku);

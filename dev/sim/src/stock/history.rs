@@ -91,7 +91,8 @@ pub struct Decision {
     pub keep: Duration,
     /// The SKUs that were sold without counting when the transaction began.
     pub uncounted: BTreeSet<String>,
-    /// The rows of a single command as it has read them. The optimistic strategy may commit after another edit of a bundle.
+    /// The rows of a single command as it has read them. The optimistic strategy may commit after
+    /// another edit of a bundle.
     pub read: Option<BTreeMap<String, StockRow>>,
     /// The commands with their outcomes.
     pub decided: Vec<(Command, Outcome)>,
@@ -124,7 +125,8 @@ pub enum Change {
         /// Lifetime in microseconds.
         ttl_us: u64,
     },
-    /// A step of a reservation. The last three digits of a new lifetime are the number of the operation.
+    /// A step of a reservation. The last three digits of a new lifetime are the number of the
+    /// operation.
     Update {
         /// The reservation.
         id: Uuid,

@@ -58,7 +58,8 @@ impl Month {
 struct SimulatedShop {
     servers: Servers,
     fault: Option<ShopFault>,
-    /// The marketplace's quantities. The simulation has no webhooks, so they are those that the month has read last.
+    /// The marketplace's quantities. The simulation has no webhooks, so they are those that the
+    /// month has read last.
     offers: RefCell<BTreeMap<String, i64>>,
 }
 
@@ -85,7 +86,8 @@ impl SimulatedShop {
         occurred_at.filter(|_| !self.has(ShopFault::OmitsOccurredAt))
     }
 
-    /// Whether the faulty shop has shipped the order already, so that it has nothing left to record.
+    /// Whether the faulty shop has shipped the order already, so that it has nothing left to
+    /// record.
     fn has_shipped_early(&self, result: &Result<Reservation, StockError>) -> bool {
         self.has(ShopFault::ShipsOnConfirmation)
             && matches!(result, Err(StockError::Refused(Refusal::Settled { .. })))

@@ -1,4 +1,5 @@
-//! The oracle: decides all commands again, one after another, and compares the outcomes with the history.
+//! The oracle: decides all commands again, one after another, and compares the outcomes with the
+//! history.
 
 mod effects;
 mod holds;
@@ -58,7 +59,8 @@ fn replay(history: &History) -> Result<Model, Found> {
     Ok(model)
 }
 
-/// Sorts decisions and reads by their positions. Decisions without a commit come before the commit at the same position.
+/// Sorts decisions and reads by their positions. Decisions without a commit come before the commit
+/// at the same position.
 fn in_order(history: &History) -> Vec<(usize, &Event)> {
     let moment = |(at, event): &(usize, &Event)| match event {
         Event::Decided(decision) => (decision.position, decision.is_commit),

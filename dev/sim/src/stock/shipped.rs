@@ -1,4 +1,5 @@
-//! The faults with locations, bundles and counts that other systems have shipped, as distortions of a correct decision.
+//! The faults with locations, bundles and counts that other systems have shipped, as distortions of
+//! a correct decision.
 
 use stanchion_stock::command::{Action, Batch, Command, Step};
 use stanchion_stock::decide::{Plan, View, decide};

@@ -48,7 +48,8 @@ impl Simulation {
         })
     }
 
-    /// Runs clients without other faults while another client of the database has locked the row of [`LOCKED_SKU`].
+    /// Runs clients without other faults while another client of the database has locked the row of
+    /// [`LOCKED_SKU`].
     ///
     /// # Panics
     /// Panics if the ledger panics.
@@ -79,7 +80,8 @@ impl Simulation {
         })
     }
 
-    /// A client of one to three new servers on a new database. A rich workload has locations, backorders and bundles.
+    /// A client of one to three new servers on a new database. A rich workload has locations,
+    /// backorders and bundles.
     fn client(
         self,
         random: &Random,
@@ -147,11 +149,13 @@ async fn beside_a_locked_row(client: &Client) {
     buyers.join_all().await;
 }
 
-/// Stops the faults. All expired reservations must end, and every server must respond for every SKU.
+/// Stops the faults. All expired reservations must end, and every server must respond for every
+/// SKU.
 async fn quiet(client: &Client) {
     let servers = &client.servers;
     servers.faults.stop();
-    // A server tries reservations that failed during a fault again after a pause, and a new server immediately.
+    // A server tries reservations that failed during a fault again after a pause, and a new server
+    // immediately.
     servers.crash(0);
     servers.start(0);
     servers.database.time.pass(QUIET_AFTER).await;

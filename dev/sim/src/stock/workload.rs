@@ -253,7 +253,8 @@ impl Workload {
             .then(|| Change::SetComponents((*self.random.pick(&KITS)).to_owned(), components))
     }
 
-    /// A step of one of the latest `suitable` reservations, or sometimes of any one or an unknown id. Without any, it makes one.
+    /// A step of one of the latest `suitable` reservations, or sometimes of any one or an unknown
+    /// id. Without any, it makes one.
     fn update(
         &self,
         step: fn(&Self, &Reservation) -> Step,
@@ -362,7 +363,8 @@ impl Workload {
         self.random.between(5, self.longest_ttl_ms) * 1000
     }
 
-    /// Counts of some SKUs, near the quantities that the clients have seen last. Some are late, and some in the future.
+    /// Counts of some SKUs, near the quantities that the clients have seen last. Some are late, and
+    /// some in the future.
     fn count(&self) -> Change {
         let known = lock(&self.known);
         let count = |sku: &&str| {
@@ -403,8 +405,9 @@ impl Workload {
         })
     }
 
-    /// One line, or several with existing rows. A row that is added during a wait for a lock is not seen, so a refusal could describe
-    /// two moments, which the oracle cannot check. For the same reason, an amendment names no row that may be about to be added.
+    /// One line, or several with existing rows. A row that is added during a wait for a lock is not
+    /// seen, so a refusal could describe two moments, which the oracle cannot check. For the same
+    /// reason, an amendment names no row that may be about to be added.
     fn lines(&self, is_amendment: bool) -> Lines {
         let is_known = |sku: &&str| lock(&self.known).rows.contains_key(*sku);
         let known: Vec<&str> = self

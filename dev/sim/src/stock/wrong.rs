@@ -19,9 +19,11 @@ pub enum Wrong {
     KeepsVersions,
     /// Refusals are not stored with their keys.
     ForgetsRefusals,
-    /// A step of a reservation uses the lines that its caller has read, although they were amended since.
+    /// A step of a reservation uses the lines that its caller has read, although they were amended
+    /// since.
     SettlesStaleLines,
-    /// The current switch of a SKU decides whether a line holds units, instead of the line's record.
+    /// The current switch of a SKU decides whether a line holds units, instead of the line's
+    /// record.
     AsksTheCurrentSwitch,
     /// The sum of all locations is checked, but the units are reserved at one of them.
     ReservesAtOneLocation,

@@ -43,7 +43,8 @@ fn documented(subject: &str) -> String {
     output.to_owned()
 }
 
-/// Asserts that a chapter shows the output of the default seed, and that another seed gives other figures.
+/// Asserts that a chapter shows the output of the default seed, and that another seed gives other
+/// figures.
 fn assert_documented(subject: &str) {
     let path = chapter_of(subject);
     let current = output(subject);

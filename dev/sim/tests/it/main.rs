@@ -1,4 +1,5 @@
-//! Simulations with many seeds, and faulty implementations that the oracles must detect. Also the command `cargo sim`.
+//! Simulations with many seeds, and faulty implementations that the oracles must detect. Also the
+//! command `cargo sim`.
 
 mod autoscale;
 mod cache;

@@ -13,16 +13,19 @@ fn number(variable: &str) -> Option<u64> {
     )
 }
 
-/// Returns a small or a large number of seeds. `STANCHION_SIM_SEEDS` sets another number, and `STANCHION_SIM_SEED` selects one seed.
+/// Returns a small or a large number of seeds. `STANCHION_SIM_SEEDS` sets another number, and
+/// `STANCHION_SIM_SEED` selects one seed.
 pub(crate) fn seeds(small: u64, large: u64) -> Range<u64> {
     let single = number("STANCHION_SIM_SEED");
     let count = number("STANCHION_SIM_SEEDS").unwrap_or(small_or_large(small, large));
     single.map_or(0..count, |seed| seed..seed + 1)
 }
 
-/// Returns the seeds below `count` for a search that ends with its first success, beginning with those that are known to succeed.
+/// Returns the seeds below `count` for a search that ends with its first success, beginning with
+/// those that are known to succeed.
 ///
-/// A change of a simulation can give each seed another history. The search then takes longer, until `known` is updated.
+/// A change of a simulation can give each seed another history. The search then takes longer, until
+/// `known` is updated.
 pub(crate) fn known_first(known: &[u64], count: u64) -> impl Iterator<Item = u64> + use<> {
     let mut seeds: Vec<_> = (0..count).collect();
     seeds.sort_by_key(|seed| !known.contains(seed));

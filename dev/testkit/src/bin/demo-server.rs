@@ -1,7 +1,8 @@
-//! Runs `BINARY serve --demo OPTION...` in the working directory for `cargo xtask`, and prints its address and admin key on one line.
+//! Runs `BINARY serve --demo OPTION...` in the working directory for `cargo xtask`, and prints its
+//! address and admin key on one line.
 //!
-//! A line on the standard input stops the server, which must exit with code 0. If the input ends without one, the caller has failed, so
-//! the server's output is printed to help find the cause.
+//! A line on the standard input stops the server, which must exit with code 0. If the input ends
+//! without one, the caller has failed, so the server's output is printed to help find the cause.
 
 use std::io::{self, Write as _};
 
@@ -19,7 +20,8 @@ async fn main() -> io::Result<()> {
         let output = server.running.stdout() + &server.running.stderr();
         return writeln!(io::stderr(), "output of the server:\n{output}");
     }
-    // SIGINT would not do: a shell script starts its background jobs with that signal ignored, and their children inherit this.
+    // SIGINT would not do: a shell script starts its background jobs with that signal ignored, and
+    // their children inherit this.
     server.terminate().await;
     Ok(())
 }

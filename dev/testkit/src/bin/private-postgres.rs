@@ -1,5 +1,5 @@
-//! Runs a private PostgreSQL server until the standard input ends. Prints the URL, the process id of the server and its
-//! directory on separate lines.
+//! Runs a private PostgreSQL server until the standard input ends. Prints the URL, the process id
+//! of the server and its directory on separate lines.
 
 use std::io::{Read as _, Write as _};
 

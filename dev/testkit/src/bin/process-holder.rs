@@ -1,4 +1,5 @@
-//! Starts a child process that never ends, and keeps it running until this process is killed. Prints the child's process id.
+//! Starts a child process that never ends, and keeps it running until this process is killed.
+//! Prints the child's process id.
 
 use std::io::Write as _;
 

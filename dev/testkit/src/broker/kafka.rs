@@ -1,4 +1,5 @@
-//! Kafka. Topics are created with its wire protocol, because its own tool starts a JVM: <https://kafka.apache.org/protocol>.
+//! Kafka. Topics are created with its wire protocol, because its own tool starts a JVM:
+//! <https://kafka.apache.org/protocol>.
 
 use std::io;
 
@@ -52,7 +53,8 @@ pub(super) async fn create(broker: &Broker, name: &str) {
         &no_assignments_or_settings,
     ]
     .concat();
-    // The last field means `validate_only` here, and `allow_auto_topic_creation` in the request for metadata.
+    // The last field means `validate_only` here, and `allow_auto_topic_creation` in the request for
+    // metadata.
     let request = [&topics[..], &topic, &timeout_ms, &no].concat();
     let response = call(broker, CREATE_TOPICS, &request).await;
     let response = response.expect("Kafka responds");
@@ -61,7 +63,8 @@ pub(super) async fn create(broker: &Broker, name: &str) {
         "Kafka refuses the topic: {}",
         response.escape_ascii()
     );
-    // The controller has responded, but the broker learns of the topic a moment later. This time the error code 0 precedes the name.
+    // The controller has responded, but the broker learns of the topic a moment later. This time
+    // the error code 0 precedes the name.
     let request = [&topics[..], &name, &no].concat();
     eventually("the broker knows the topic", DEADLINE, || async {
         let response = call(broker, METADATA, &request).await;

@@ -7,7 +7,8 @@ use crate::{Process, Running, eventually};
 
 const INSTALL: &str =
     "micromamba create -p \"$STANCHION_TOOLS/rabbitmq\" -c conda-forge 'rabbitmq-server=4.*'";
-/// Flags of the Erlang VM: no daemon that would outlive the test, no busy waiting, and loopback only.
+/// Flags of the Erlang VM: no daemon that would outlive the test, no busy waiting, and loopback
+/// only.
 const ERLANG: &str = "-start_epmd false +sbwt none +sbwtdcpu none +sbwtdio none -kernel inet_dist_use_interface {127,0,0,1}";
 
 /// Writes the configuration and returns a private `epmd`.
@@ -26,7 +27,8 @@ pub(super) async fn prepare(broker: &Broker) -> Running {
 }
 
 pub(super) async fn launch(broker: &Broker) -> Running {
-    // With this variable the script becomes the Erlang VM instead of its parent, so that our signals reach the VM.
+    // With this variable the script becomes the Erlang VM instead of its parent, so that our
+    // signals reach the VM.
     let server = tool(broker, "rabbitmq-server").env("RUNNING_UNDER_SYSTEMD", "true");
     let running = server.start();
     let version = running.wait_for_line("Starting RabbitMQ", DEADLINE).await;
@@ -59,7 +61,8 @@ pub(super) fn tool(broker: &Broker, name: &str) -> Process {
         .env("RABBITMQ_CTL_ERL_ARGS", ERLANG)
 }
 
-/// Returns the search path. It avoids the wrappers of conda and Debian, which change the home directory or the user.
+/// Returns the search path. It avoids the wrappers of conda and Debian, which change the home
+/// directory or the user.
 fn directories() -> Vec<PathBuf> {
     let conda = ["rabbitmq/lib/rabbitmq/sbin", "rabbitmq/bin"].map(tools);
     let mut directories: Vec<_> = conda.into_iter().flatten().chain(path()).collect();

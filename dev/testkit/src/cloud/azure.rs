@@ -13,8 +13,8 @@ const ACCOUNT: &str = "stanchion";
 const KEY: &[u8] = b"the key of an account that is private";
 const VERSION: &str = "2021-12-02";
 
-/// A private Azure Blob Storage, emulated by Azurite in memory. It ends when this value is dropped or when the test process
-/// ends.
+/// A private Azure Blob Storage, emulated by Azurite in memory. It ends when this value is dropped
+/// or when the test process ends.
 #[derive(Debug)]
 pub struct Azure {
     _running: Running,
@@ -25,7 +25,8 @@ impl Azure {
     /// Starts Azurite and creates an empty container.
     ///
     /// # Panics
-    /// If Azurite is not installed (the message contains the install command) or is not ready within 60 s.
+    /// If Azurite is not installed (the message contains the install command) or is not ready
+    /// within 60 s.
     pub async fn start() -> Self {
         let port = free_port();
         let running = Process::new(find("azurite-blob", INSTALL))

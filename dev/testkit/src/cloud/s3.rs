@@ -4,8 +4,8 @@ use crate::{Process, Running, eventually, free_port};
 
 const INSTALL: &str = "pip install 'moto[server]==5.*', into a directory of PATH";
 
-/// A private S3, emulated by moto in memory. It supports conditional writes. It ends when this value is dropped or when the
-/// test process ends.
+/// A private S3, emulated by moto in memory. It supports conditional writes. It ends when this
+/// value is dropped or when the test process ends.
 #[derive(Debug)]
 pub struct S3 {
     _running: Running,
@@ -16,7 +16,8 @@ impl S3 {
     /// Starts moto and creates an empty bucket.
     ///
     /// # Panics
-    /// If moto is not installed (the message contains the install command) or is not ready within 60 s.
+    /// If moto is not installed (the message contains the install command) or is not ready within
+    /// 60 s.
     pub async fn start() -> Self {
         let port = free_port();
         let running = Process::new(find("moto_server", INSTALL))

@@ -43,7 +43,8 @@ impl<S: Shop> Product<'_, S> {
         }
     }
 
-    /// Gives up a checkout session whose customer has paid in another one. The order must still ship.
+    /// Gives up a checkout session whose customer has paid in another one. The order must still
+    /// ship.
     pub(super) async fn abandon_second_session(&mut self) {
         if let Some(order) = self.orders.last() {
             self.shop.expire(&order.id).await;

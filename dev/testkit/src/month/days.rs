@@ -39,7 +39,8 @@ pub(super) async fn run<S: Shop>(shop: &S, seed: u64, days: usize) -> Summary {
             }
             product.ship().await;
         }
-        // A count from before a deletion is superseded, so this is the product that was counted last night.
+        // A count from before a deletion is superseded, so this is the product that was counted
+        // last night.
         if let Some(yesterday) = day.checked_sub(1) {
             products[yesterday % PRODUCTS.len()]
                 .delete_by_mistake()
@@ -99,7 +100,8 @@ impl<S: Shop> Product<'_, S> {
         }
     }
 
-    /// Checks the shop between two counts, because a count would repair a wrong booking before we see it.
+    /// Checks the shop between two counts, because a count would repair a wrong booking before we
+    /// see it.
     async fn check_without_count(&mut self) {
         self.book_all_slips().await;
         if self.slips.is_empty() && self.unreported() == 0 {
@@ -129,7 +131,8 @@ impl<S: Shop> Product<'_, S> {
         while !self.carts.is_empty() {
             self.pay_slowly().await;
         }
-        // The two differ only for preorders. A return uses up their allotment too, so the shop may offer less than the supplier owes.
+        // The two differ only for preorders. A return uses up their allotment too, so the shop may
+        // offer less than the supplier owes.
         let at_least = (self.unsold() + self.supply.backorder_limit()).max(0);
         let at_most = self.for_sale().max(0);
         if self.for_sale() < 0 {

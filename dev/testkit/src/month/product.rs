@@ -1,4 +1,5 @@
-//! The physical world of one SKU: its shelves, its customers, and the paperwork that the shop has not seen yet.
+//! The physical world of one SKU: its shelves, its customers, and the paperwork that the shop has
+//! not seen yet.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
@@ -46,7 +47,8 @@ pub(super) struct Purchase<Id> {
 #[derive(Clone, Copy, Default)]
 pub(super) struct Shelf {
     pub(super) units: i64,
-    /// All units that were ever stolen here, and those of them that the shop has learned of through a count.
+    /// All units that were ever stolen here, and those of them that the shop has learned of through
+    /// a count.
     pub(super) stolen: i64,
     pub(super) reported: i64,
     /// Time of the newest count that has reached the shop.
@@ -132,10 +134,12 @@ impl<'a, S: Shop> Product<'a, S> {
         self.unsold() + self.supply.backorder_limit() + self.supply.owed()
     }
 
-    /// The units that the shop may take for unsold, because it has not heard of a loss or a mistake yet.
+    /// The units that the shop may take for unsold, because it has not heard of a loss or a mistake
+    /// yet.
     ///
-    /// A late delivery, return or shipment is no such excuse, except for preorders: if a unit arrives and is lost before its delivery is
-    /// booked, the shop still expects it from the supplier.
+    /// A late delivery, return or shipment is no such excuse, except for preorders: if a unit
+    /// arrives and is lost before its delivery is booked, the shop still expects it from the
+    /// supplier.
     pub(super) fn unreported(&self) -> i64 {
         let on_slips = self.slips.iter().map(|slip| match slip.fact {
             Fact::WriteOff | Fact::Breakage if !self.was_counted(slip) => 1,

@@ -1,7 +1,8 @@
 //! The staff, who move units at once and often report it later.
 //!
-//! A returned tent is shelved on Monday and counted that evening, but its slip lies on a desk until Wednesday. Slips and counts reach the
-//! shop in any order, and it must not take the one tent for two.
+//! A returned tent is shelved on Monday and counted that evening, but its slip lies on a desk until
+//! Wednesday. Slips and counts reach the shop in any order, and it must not take the one tent for
+//! two.
 
 use stanchion_kernel::Timestamp;
 
@@ -97,7 +98,8 @@ impl<S: Shop> Product<'_, S> {
         }
     }
 
-    /// Ships the orders of the days before, as far as the units are there and the shop lets them go.
+    /// Ships the orders of the days before, as far as the units are there and the shop lets them
+    /// go.
     pub(super) async fn ship(&mut self) {
         for mut order in std::mem::take(&mut self.orders) {
             for location in SELLABLE {
@@ -140,8 +142,8 @@ impl<S: Shop> Product<'_, S> {
         }
     }
 
-    /// Saves the product with its unchanged quantity, which must hide no slip, and then with two wrong ones. A parcel leaves and another
-    /// shelf is counted before the mistakes are undone.
+    /// Saves the product with its unchanged quantity, which must hide no slip, and then with two
+    /// wrong ones. A parcel leaves and another shelf is counted before the mistakes are undone.
     pub(super) async fn mistype(&mut self) {
         let location = SELLABLE[self.day % 3 % 2];
         let mut actions = Vec::new();
@@ -200,7 +202,8 @@ impl<S: Shop> Product<'_, S> {
         }
     }
 
-    /// Books a slip, or puts it back at the end. The shop may refuse to move a unit whose delivery is still on another slip.
+    /// Books a slip, or puts it back at the end. The shop may refuse to move a unit whose delivery
+    /// is still on another slip.
     async fn book_slip(&mut self, slip: Slip<S::Id>) {
         if !self
             .book(&slip.fact, slip.location, Some(slip.occurred_at))

@@ -35,13 +35,15 @@ impl Database {
         psql(&self.server, &self.name, sql).await
     }
 
-    /// Gives the database to a new role that cannot call administrative functions, and returns its URL. A server can have one.
+    /// Gives the database to a new role that cannot call administrative functions, and returns its
+    /// URL. A server can have one.
     pub async fn restricted_url(&self) -> String {
         self.psql(include_str!("restrict.sql")).await;
         self.url().replacen("//postgres@", "//shop@", 1)
     }
 
-    /// Dumps the database with `pg_dump`. [`Database::psql`] restores the result into an empty database.
+    /// Dumps the database with `pg_dump`. [`Database::psql`] restores the result into an empty
+    /// database.
     ///
     /// # Panics
     /// If the server is down.
@@ -55,7 +57,8 @@ impl Database {
         }
     }
 
-    /// Plans later statements like the connections of the store, which prefer an index even for an empty table.
+    /// Plans later statements like the connections of the store, which prefer an index even for an
+    /// empty table.
     pub async fn disable_sequential_scans(&self) {
         let name = &self.name;
         self.psql(&format!("ALTER DATABASE {name} SET enable_seqscan = off"))
@@ -70,8 +73,8 @@ impl Database {
         self.psql(&plan.explain(sql)).await
     }
 
-    /// Checks the plans of statements. Each statement is given with an index that it must use. No statement may read one of
-    /// the tables or indexes in `whole` completely.
+    /// Checks the plans of statements. Each statement is given with an index that it must use. No
+    /// statement may read one of the tables or indexes in `whole` completely.
     ///
     /// # Panics
     /// If a plan is wrong. The message contains it.
@@ -88,7 +91,8 @@ impl Database {
 
 impl Drop for Database {
     fn drop(&mut self) {
-        // This fails if the server is down or paused. The database is then deleted with the server's directory.
+        // This fails if the server is down or paused. The database is then deleted with the
+        // server's directory.
         let sql = format!("DROP DATABASE IF EXISTS {} WITH (FORCE)", self.name);
         let _refused = self.server.psql("postgres", &sql);
     }
@@ -124,7 +128,8 @@ pub(super) async fn instantiate<Fut: Future<Output = ()>>(
 
 pub(super) async fn copy(server: &Arc<Server>, source: &str) -> Database {
     let name = format!("test_{:x}", Entropy::system().below(u64::MAX));
-    // Copying the files takes a third less CPU time than the default, which writes every page to the log.
+    // Copying the files takes a third less CPU time than the default, which writes every page to
+    // the log.
     let create = format!("CREATE DATABASE {name} TEMPLATE {source} STRATEGY FILE_COPY");
     admin(server, &create).await;
     Database {

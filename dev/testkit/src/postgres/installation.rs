@@ -17,7 +17,8 @@ pub(super) struct Installation {
 }
 
 impl Installation {
-    /// Finds the PostgreSQL in the directory `STANCHION_POSTGRES_BIN`, or else the newest installed one.
+    /// Finds the PostgreSQL in the directory `STANCHION_POSTGRES_BIN`, or else the newest installed
+    /// one.
     ///
     /// # Panics
     /// If PostgreSQL is not installed. The message contains the install command.
@@ -51,7 +52,8 @@ impl Installation {
             .expect("a temporary directory can be made")
             .keep();
         self.give(&directory);
-        // The supervisor compares this path with the working directory of processes, which has no symbolic links.
+        // The supervisor compares this path with the working directory of processes, which has no
+        // symbolic links.
         directory
             .canonicalize()
             .expect("the new directory has a real path")

@@ -11,7 +11,8 @@ const DEADLINE: Duration = Duration::from_mins(1);
 pub struct PostgresPair {
     /// The server that starts as the primary.
     pub primary: Postgres,
-    /// The server that starts as the standby. Once it is promoted, its commits wait for no other server.
+    /// The server that starts as the standby. Once it is promoted, its commits wait for no other
+    /// server.
     pub standby: Postgres,
     /// The standby's connection to the primary.
     pub link: Proxy,
@@ -65,7 +66,8 @@ impl PostgresPair {
         self.link.cut();
     }
 
-    /// Waits until a commit waits for the standby, and ends all such sessions. Their transactions become visible on the primary.
+    /// Waits until a commit waits for the standby, and ends all such sessions. Their transactions
+    /// become visible on the primary.
     pub async fn terminate_waiting_commits(&self) {
         let terminate = "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
         let has_ended = async || !self.primary.psql(terminate).await.is_empty();

@@ -4,8 +4,8 @@ const PLAN: &str = include_str!("plan.sql");
 
 /// Kind of plan of a prepared statement.
 ///
-/// The first executions on a connection have custom plans. PostgreSQL then changes to the generic plan if its estimated cost
-/// is not higher.
+/// The first executions on a connection have custom plans. PostgreSQL then changes to the generic
+/// plan if its estimated cost is not higher.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Plan {
     /// Plan for all values.

@@ -1,4 +1,5 @@
--- Returns the plan of a prepared statement: the generic plan, or the plan for arrays with this number of elements.
+-- Returns the plan of a prepared statement: the generic plan, or the plan for arrays with this
+-- number of elements.
 CREATE FUNCTION pg_temp.plan_of(statement text, elements integer) RETURNS SETOF text LANGUAGE plpgsql AS $body$
 DECLARE
     given text;

@@ -1,4 +1,5 @@
-//! A proxy that reads PostgreSQL's protocol, so that a test can count round trips and stop at an exact message.
+//! A proxy that reads PostgreSQL's protocol, so that a test can count round trips and stop at an
+//! exact message.
 
 use std::collections::HashMap;
 use std::io;
@@ -18,7 +19,8 @@ const PART_BYTES: usize = 8 * 1024;
 /// The longest wait for the next part.
 const NEXT_PART: Duration = Duration::from_millis(50);
 
-/// A proxy in front of PostgreSQL or a pooler, for connections without TLS. It runs on the test's runtime.
+/// A proxy in front of PostgreSQL or a pooler, for connections without TLS. It runs on the test's
+/// runtime.
 #[derive(Debug)]
 pub struct PostgresProxy {
     url: String,
@@ -29,7 +31,8 @@ pub struct PostgresProxy {
 /// A transaction, or a single flight outside of one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Exchange {
-    /// The statements of each round trip. A new one begins whenever the client sends something after it has received a response.
+    /// The statements of each round trip. A new one begins whenever the client sends something
+    /// after it has received a response.
     pub pipelines: Vec<Vec<String>>,
 }
 
@@ -90,8 +93,9 @@ impl PostgresProxy {
 
     /// Lets this many messages pass in one direction, and holds back the rest.
     ///
-    /// Counting starts with the next pipeline that contains the text `sql`, and stays on its connection, so background tasks do not disturb
-    /// it. The future is ready when a message is held back. Dropping it cancels the pause.
+    /// Counting starts with the next pipeline that contains the text `sql`, and stays on its
+    /// connection, so background tasks do not disturb it. The future is ready when a message is
+    /// held back. Dropping it cancels the pause.
     pub fn pause_after(
         &self,
         sql: &str,
@@ -155,7 +159,8 @@ async fn forward(
         pump(from_server, to_client, Direction::ToClient, &session),
     );
     drop(client);
-    // Unread responses would reset the connection, and the server might never run its last messages.
+    // Unread responses would reset the connection, and the server might never run its last
+    // messages.
     server.shutdown().await?;
     tokio::io::copy(&mut server, &mut tokio::io::sink()).await?;
     Ok(())
@@ -205,7 +210,8 @@ impl Message {
     }
 }
 
-/// Reads all messages that were sent together. If the first were forwarded early, its response would seem to divide the pipeline.
+/// Reads all messages that were sent together. If the first were forwarded early, its response
+/// would seem to divide the pipeline.
 async fn read_available(from: &mut BufReader<ReadHalf<'_>>) -> io::Result<Vec<Message>> {
     let mut messages = Vec::new();
     let mut bytes = 0;

@@ -1,4 +1,5 @@
--- Like a managed service: the role `shop` owns the database, and cannot use administrative functions or statistics.
+-- Like a managed service: the role `shop` owns the database, and cannot use administrative
+-- functions or statistics.
 DO $$
 DECLARE
     signature regprocedure;

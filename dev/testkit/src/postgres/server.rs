@@ -55,11 +55,12 @@ impl Server {
         server
     }
 
-    /// Creates the data directory. Under `cargo xtask test`, it is a copy of a cluster that an earlier test has initialized, because
-    /// `initdb` takes much longer.
+    /// Creates the data directory. Under `cargo xtask test`, it is a copy of a cluster that an
+    /// earlier test has initialized, because `initdb` takes much longer.
     ///
-    /// Copies have the same system identifier, so the store would take one for a standby of the other. The first server of each test
-    /// therefore copies one cluster, its second server another one, and so on.
+    /// Copies have the same system identifier, so the store would take one for a standby of the
+    /// other. The first server of each test therefore copies one cluster, its second server another
+    /// one, and so on.
     fn create_cluster(&self, wal_segment_mb: u32) {
         static STARTED: AtomicU32 = AtomicU32::new(0);
         let initialize = format!("initialize {wal_segment_mb}");
@@ -100,7 +101,8 @@ impl Server {
         supervisor.expect("a test that controls PostgreSQL starts its own")
     }
 
-    /// Starts the server. Another process can take the free port first, so that several ports are tried.
+    /// Starts the server. Another process can take the free port first, so that several ports are
+    /// tried.
     fn start_on_a_free_port(&mut self) {
         for _ in 0..4 {
             self.configure(&format!("port = {}\n", self.port));
@@ -168,7 +170,8 @@ impl Server {
         Ok(statements.map(|line| format!("{line}\n")).collect())
     }
 
-    /// Runs statements in one transaction. Returns one line for each row, with `|` between the columns.
+    /// Runs statements in one transaction. Returns one line for each row, with `|` between the
+    /// columns.
     pub(super) fn psql(&self, database: &str, sql: &str) -> Result<String, String> {
         let output = crate::environment::command(self.installation.bin.join("psql"))
             .args(["-X", "-A", "-t", "-q", "-h", "127.0.0.1", "-U", "postgres"])

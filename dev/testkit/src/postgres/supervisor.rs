@@ -12,8 +12,8 @@ const SCRIPT: &str = include_str!("supervisor.sh");
 
 /// The supervisor of one server. It stops the server when its input ends.
 ///
-/// Dropping this value closes the input and waits until the server has stopped. If the test process is killed, the kernel
-/// closes the input.
+/// Dropping this value closes the input and waits until the server has stopped. If the test process
+/// is killed, the kernel closes the input.
 #[derive(Debug)]
 pub(super) struct Supervisor {
     directory: PathBuf,

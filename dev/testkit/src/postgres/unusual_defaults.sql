@@ -1,4 +1,5 @@
--- Defaults that an administrator may have chosen for other applications, and that must not change what Stanchion does.
+-- Defaults that an administrator may have chosen for other applications, and that must not change
+-- what Stanchion does.
 DO $$
 DECLARE
     setting text;

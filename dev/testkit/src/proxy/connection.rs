@@ -22,8 +22,8 @@ struct Chunk {
     bytes: Vec<u8>,
 }
 
-/// Forwards bytes in both directions until both streams end, one of them fails, or [`Proxy::heal`](crate::Proxy::heal) is
-/// called after bytes were lost.
+/// Forwards bytes in both directions until both streams end, one of them fails, or
+/// [`Proxy::heal`](crate::Proxy::heal) is called after bytes were lost.
 pub(super) async fn forward(client: TcpStream, target: SocketAddr, shared: Arc<Shared>) {
     // After any error, the client's connection is closed.
     let _failed = try_forward(client, target, &shared).await;

@@ -36,7 +36,8 @@ impl Faults {
         self.vanished += 1;
     }
 
-    /// Number of times that the target vanished. Connections from before the last time do not reach it.
+    /// Number of times that the target vanished. Connections from before the last time do not reach
+    /// it.
     pub(super) fn vanished(&self) -> u64 {
         self.vanished
     }

@@ -4,10 +4,12 @@ use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
-/// Time limit for a connection and for each response. A paused server accepts connections but does not respond.
+/// Time limit for a connection and for each response. A paused server accepts connections but does
+/// not respond.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Runs one command on a new connection. Returns one line for each element of a list, and an empty text for nil.
+/// Runs one command on a new connection. Returns one line for each element of a list, and an empty
+/// text for nil.
 pub(super) fn ask(
     port: u16,
     password: Option<&str>,

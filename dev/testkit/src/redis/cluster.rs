@@ -11,7 +11,8 @@ const NODES: usize = 6;
 const PRIMARIES: usize = 3;
 const DEADLINE: Duration = Duration::from_secs(60);
 
-/// A private Redis Cluster of three primaries with one replica each. A node that does not respond for 2 s counts as failed.
+/// A private Redis Cluster of three primaries with one replica each. A node that does not respond
+/// for 2 s counts as failed.
 ///
 /// The nodes end like [`Redis`].
 #[derive(Debug)]
@@ -23,7 +24,8 @@ impl RedisCluster {
     /// Starts the cluster and waits until it is complete, which takes about 3 s.
     ///
     /// # Panics
-    /// If Redis is not installed (the message contains the install command) or the cluster is not complete within 60 s.
+    /// If Redis is not installed (the message contains the install command) or the cluster is not
+    /// complete within 60 s.
     pub async fn start() -> Self {
         let mut nodes = Vec::with_capacity(NODES);
         for _ in 0..NODES {
@@ -62,8 +64,8 @@ impl RedisCluster {
         slot.parse().expect("a slot is a number")
     }
 
-    /// Waits until all running nodes agree on the primary of `slot`, and returns it. It can be a node that was killed a moment
-    /// ago.
+    /// Waits until all running nodes agree on the primary of `slot`, and returns it. It can be a
+    /// node that was killed a moment ago.
     ///
     /// # Panics
     /// After 60 s.
@@ -96,7 +98,8 @@ impl RedisCluster {
         nodes.filter(|node| follows(node.port())).collect()
     }
 
-    /// Replaces the running primary of `slot` with a replica, without loss of data, and returns the new primary.
+    /// Replaces the running primary of `slot` with a replica, without loss of data, and returns the
+    /// new primary.
     ///
     /// # Panics
     /// After 60 s.
@@ -112,8 +115,8 @@ impl RedisCluster {
         self.primary_after(slot, old).await
     }
 
-    /// Moves `slot` with its keys to the primary `target`, and waits until all running nodes know it. Keys must not contain
-    /// line breaks.
+    /// Moves `slot` with its keys to the primary `target`, and waits until all running nodes know
+    /// it. Keys must not contain line breaks.
     ///
     /// # Panics
     /// If `target` has the slot already, is not a primary or does not respond.
@@ -122,7 +125,8 @@ impl RedisCluster {
         self.end_migration(slot, target).await;
     }
 
-    /// Begins to move `slot`. Its primary now redirects clients to `target` for keys that it does not have.
+    /// Begins to move `slot`. Its primary now redirects clients to `target` for keys that it does
+    /// not have.
     ///
     /// # Panics
     /// Like [`RedisCluster::migrate`].

@@ -57,10 +57,12 @@ pub struct Sentinels {
 }
 
 impl Sentinels {
-    /// Starts the Sentinels and waits until each knows the others and all current replicas of `primary`, which takes about 5 s.
+    /// Starts the Sentinels and waits until each knows the others and all current replicas of
+    /// `primary`, which takes about 5 s.
     ///
     /// # Panics
-    /// If Redis is not installed (the message contains the install command), if `primary` does not respond, or after 60 s.
+    /// If Redis is not installed (the message contains the install command), if `primary` does not
+    /// respond, or after 60 s.
     pub async fn start(primary: &Redis, options: SentinelsOptions) -> Self {
         let replicas = following(&primary.command(&["INFO", "replication"]).await);
         let lines = options.lines(primary);
@@ -99,7 +101,8 @@ impl Sentinels {
         self.agreed(None).await
     }
 
-    /// Waits until all Sentinels agree on a primary with a port other than `old`, and returns its port.
+    /// Waits until all Sentinels agree on a primary with a port other than `old`, and returns its
+    /// port.
     ///
     /// # Panics
     /// After 60 s.
@@ -130,7 +133,8 @@ impl Sentinels {
         address.lines().nth(1)?.parse().ok()
     }
 
-    /// Whether `sentinel` knows the other Sentinels and has checked this number of replicas. It promotes only checked replicas.
+    /// Whether `sentinel` knows the other Sentinels and has checked this number of replicas. It
+    /// promotes only checked replicas.
     async fn knows(&self, sentinel: &Server, replicas: usize) -> bool {
         let primary = sentinel.ask(&["SENTINEL", "MASTER", NAME]).await;
         let others = (COUNT - 1).to_string();

@@ -20,7 +20,8 @@ pub(super) struct Server {
     binary: PathBuf,
     port: u16,
     password: Option<String>,
-    // This field is in front of the directory, so that the process ends before the directory is deleted.
+    // This field is in front of the directory, so that the process ends before the directory is
+    // deleted.
     running: Mutex<Option<Arc<Running>>>,
     directory: TempDir,
 }

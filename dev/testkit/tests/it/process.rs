@@ -50,7 +50,8 @@ async fn a_process_that_ends_without_the_line_fails_the_test_with_its_output() {
 
 #[tokio::test]
 async fn signals_reach_the_process() {
-    // A shell cannot catch a signal that its parent ignored, and background processes ignore SIGINT.
+    // A shell cannot catch a signal that its parent ignored, and background processes ignore
+    // SIGINT.
     let script = "trap 'echo asked; exit 0' TERM INT; echo ready; while :; do sleep 0.01; done";
     let polite = || Process::new("env").args(["--default-signal=INT", "sh", "-c", script]);
     for signal in [Running::terminate, Running::interrupt] {

@@ -1,4 +1,5 @@
-//! A program for the test of BOLT. It divides by its argument, in functions whose symbols contain `..warm` and `..cold`.
+//! A program for the test of BOLT. It divides by its argument, in functions whose symbols contain
+//! `..warm` and `..cold`.
 
 use std::hint::black_box;
 

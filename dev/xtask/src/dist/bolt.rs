@@ -1,8 +1,10 @@
-//! Rearranges the machine code of a linked binary with LLVM's BOLT, so that the code which runs together is stored together.
+//! Rearranges the machine code of a linked binary with LLVM's BOLT, so that the code which runs
+//! together is stored together.
 //!
-//! A request runs through hundreds of functions that are scattered over the whole binary, and uses only a part of each. The CPU then spends
-//! much of its time waiting for instructions. BOLT makes a copy that counts its branches, we send that copy a shop's requests, and BOLT
-//! packs the code that they have used. `contributing/decisions/0066-binary-layout.md` has the measurements.
+//! A request runs through hundreds of functions that are scattered over the whole binary, and uses
+//! only a part of each. The CPU then spends much of its time waiting for instructions. BOLT makes a
+//! copy that counts its branches, we send that copy a shop's requests, and BOLT packs the code that
+//! they have used. `contributing/decisions/0066-binary-layout.md` has the measurements.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -22,7 +24,8 @@ pub(super) const KEEP_RELOCATIONS: &str = "-Clink-arg=-Wl,--emit-relocs";
 const BOLT: &str = "llvm-bolt-22";
 const MERGE: &str = "merge-fdata-22";
 const NM: &str = "llvm-nm-22";
-/// Older versions of GNU's `strip` and `objcopy` corrupt BOLT's output, so all changes of symbols use LLVM's tool.
+/// Older versions of GNU's `strip` and `objcopy` corrupt BOLT's output, so all changes of symbols
+/// use LLVM's tool.
 const OBJCOPY: &str = "llvm-objcopy-22";
 
 /// The tools of this module and of the training.
@@ -34,8 +37,8 @@ pub(crate) const NEEDS: &[Need] = &[
     Postgres,
 ];
 
-/// Do not add `-hugify`, which can crash under the `MemoryDenyWriteExecute` of our systemd unit, or `-use-gnu-stack`, which makes the stack
-/// executable.
+/// Do not add `-hugify`, which can crash under the `MemoryDenyWriteExecute` of our systemd unit, or
+/// `-use-gnu-stack`, which makes the stack executable.
 const OPTIMIZATIONS: [&str; 6] = [
     "-reorder-blocks=ext-tsp",
     "-reorder-functions=cdsort",
@@ -47,17 +50,20 @@ const OPTIMIZATIONS: [&str; 6] = [
 
 /// Parts of symbols that BOLT must not see, each with its temporary replacement.
 ///
-/// Rust writes the path `cache::warm` as `cache..warm`. BOLT takes that for a fragment of a function `cache.`, and stops because there is
-/// none. The real fragments, such as `sqlite3_step.cold` from the C compiler, have one dot and keep their names.
+/// Rust writes the path `cache::warm` as `cache..warm`. BOLT takes that for a fragment of a
+/// function `cache.`, and stops because there is none. The real fragments, such as
+/// `sqlite3_step.cold` from the C compiler, have one dot and keep their names.
 const DISGUISES: [(&str, &str); 2] = [("..warm", "..bolt_warm"), ("..cold", "..bolt_cold")];
 
 pub(super) fn is_installed() -> bool {
     shell::succeeds(Command::new(BOLT).arg("--version"))
 }
 
-/// Returns the path of an optimized and stripped copy of `linked`, which must have its relocations. All files are written to `directory`.
+/// Returns the path of an optimized and stripped copy of `linked`, which must have its relocations.
+/// All files are written to `directory`.
 ///
-/// `workload` is called for each of `runs`, with a binary that it must start and let exit. That binary records the profile.
+/// `workload` is called for each of `runs`, with a binary that it must start and let exit. That
+/// binary records the profile.
 pub(super) fn optimize<Run>(
     linked: &Path,
     directory: &Path,
@@ -83,7 +89,8 @@ pub(super) fn optimize<Run>(
     merge.arg("-o").arg(&profile);
     for (number, run) in runs.iter().enumerate() {
         workload(&instrumented, run)?;
-        // Every process overwrites the file when it exits, so this is the profile of the server and not that of a child.
+        // Every process overwrites the file when it exits, so this is the profile of the server and
+        // not that of a child.
         let kept = directory.join(format!("run-{number}.fdata"));
         fs::rename(&recorded, &kept).context("the instrumented binary has written no profile")?;
         merge.arg(kept);
@@ -94,7 +101,8 @@ pub(super) fn optimize<Run>(
     let mut rewrite = bolt(&input, &output);
     shell::run(rewrite.args(OPTIMIZATIONS).arg("-data").arg(profile))?;
     rename_symbols(&output, DISGUISES.map(|(name, disguise)| (disguise, name)))?;
-    // The relocations refer to these labels, so they cannot be removed earlier. They have also kept the assembler's local labels.
+    // The relocations refer to these labels, so they cannot be removed earlier. They have also kept
+    // the assembler's local labels.
     let mut strip = Command::new(OBJCOPY);
     strip.args(super::STRIP_LABELS).arg("--strip-symbol=.L*");
     shell::run(strip.arg(&output))?;

@@ -8,7 +8,8 @@ use anyhow::Context as _;
 use crate::metadata::{Metadata, Package};
 use crate::shell;
 
-/// The package and its normal dependencies with these and the default features on this target, by name.
+/// The package and its normal dependencies with these and the default features on this target, by
+/// name.
 ///
 /// This uses `cargo tree`, because `cargo metadata` combines the features of all members.
 pub(super) fn of<'a>(

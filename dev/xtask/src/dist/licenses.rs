@@ -43,7 +43,8 @@ pub(super) fn list(packages: &[&Package]) -> anyhow::Result<Vec<u8>> {
     Ok(list.into_bytes())
 }
 
-/// Converts a license to an SPDX expression. The old form `MIT/Apache-2.0` means `MIT OR Apache-2.0`.
+/// Converts a license to an SPDX expression. The old form `MIT/Apache-2.0` means
+/// `MIT OR Apache-2.0`.
 pub(super) fn expression(package: &Package) -> anyhow::Result<String> {
     let license = package.license.as_deref().unwrap_or_default();
     let carries_text = || texts_of(package).is_ok_and(|texts| !texts.is_empty());

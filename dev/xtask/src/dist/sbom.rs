@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 use super::licenses;
 use crate::metadata::{Metadata, Package};
 
-/// Creates the document for `root` and all packages that are linked into it. The output is reproducible.
+/// Creates the document for `root` and all packages that are linked into it. The output is
+/// reproducible.
 pub(super) fn document(
     metadata: &Metadata,
     root: &str,

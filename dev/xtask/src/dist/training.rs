@@ -10,7 +10,8 @@ use crate::walk::Server;
 const SETTINGS: &str = include_str!("../../dist/training.toml");
 const CONFIG: &str = "training.toml";
 
-/// Starts `binary` on the empty database at `url`, sends it requests, and stops it. `target` is cargo's build directory.
+/// Starts `binary` on the empty database at `url`, sends it requests, and stops it. `target` is
+/// cargo's build directory.
 pub(super) fn run(target: &Path, binary: &Path, url: &str) -> anyhow::Result<()> {
     let directory = tempfile::tempdir()?;
     let settings = SETTINGS.replace("DATABASE_URL", url);

@@ -71,7 +71,8 @@ const SLOW_BROKERS: &[Need] = &[
     Jars("kafka", include_str!("needs/kafka.xml")),
     Jars("elasticmq", include_str!("needs/elasticmq.xml")),
 ];
-/// Tools of `clients/generate.py`. Their output is committed, so their versions are exact. The console uses those of npm too.
+/// Tools of `clients/generate.py`. Their output is committed, so their versions are exact. The
+/// console uses those of npm too.
 pub(crate) const GENERATORS: &[Need] = &[
     Npm("openapi-typescript@7.13.0"),
     Npm("prettier@3.10.3"),
@@ -97,7 +98,8 @@ const TOOLS: &[Need] = &[
     Debian("script", "bsdutils"),
     // A shared cache in front of the server.
     Debian("nginx", "nginx-light"),
-    // A browser for the console and the example storefront. This package of Playwright downloads no browser of its own.
+    // A browser for the console and the example storefront. This package of Playwright downloads no
+    // browser of its own.
     Debian("chromium", "chromium"),
     Npm("playwright-core@1"),
     Npm("axe-core@4"),
@@ -114,7 +116,8 @@ const SLOW_TOOLS: &[Need] = &[
     PythonModule("redis", "redis==6.*"),
     JDK,
     Jar(JDBC_DRIVER),
-    // Checks of the alert rules, the Kubernetes manifest, the systemd unit and the configuration of HAProxy.
+    // Checks of the alert rules, the Kubernetes manifest, the systemd unit and the configuration of
+    // HAProxy.
     Debian("promtool", "prometheus"),
     Debian("prometheus", "prometheus"),
     Debian("prometheus-alertmanager", "prometheus-alertmanager"),
@@ -212,7 +215,8 @@ impl Need {
     }
 }
 
-/// Returns a command for a tool in `PATH`, or else for this version of it from conda-forge, which is installed into `tools`.
+/// Returns a command for a tool in `PATH`, or else for this version of it from conda-forge, which
+/// is installed into `tools`.
 pub(crate) fn conda_tool(name: &str, version: &str, tools: &Path) -> anyhow::Result<Command> {
     if is_in_path(name) {
         return Ok(Command::new(name));
@@ -222,7 +226,8 @@ pub(crate) fn conda_tool(name: &str, version: &str, tools: &Path) -> anyhow::Res
     Ok(Command::new(prefix.join("bin").join(name)))
 }
 
-/// Returns a command for a tool in `PATH`, or else builds it into `tools` from the Go module `PATH@VERSION`.
+/// Returns a command for a tool in `PATH`, or else builds it into `tools` from the Go module
+/// `PATH@VERSION`.
 pub(crate) fn go_tool(name: &str, module: &str, tools: &Path) -> anyhow::Result<Command> {
     if is_in_path(name) {
         return Ok(Command::new(name));
@@ -239,7 +244,8 @@ pub(crate) fn go_tool(name: &str, module: &str, tools: &Path) -> anyhow::Result<
     Ok(Command::new(directory.join(name)))
 }
 
-/// Path at which Maven stores an artifact. It contains the version, so that a new version is downloaded.
+/// Path at which Maven stores an artifact. It contains the version, so that a new version is
+/// downloaded.
 fn jar(artifact: &str, tools: &Path) -> PathBuf {
     let (_group, name) = artifact.split_once(':').unwrap_or_default();
     tools.join(format!("java/{}.jar", name.replace(':', "-")))
@@ -295,7 +301,8 @@ fn install_node(package: &str, tools: &Path) -> anyhow::Result<()> {
     shell::run(npm.arg("--prefix").arg(tools).arg(package))
 }
 
-/// Installs a Python package into the virtual environment of the tools, and creates the environment if it is missing.
+/// Installs a Python package into the virtual environment of the tools, and creates the environment
+/// if it is missing.
 fn install_python(requirement: &str, tools: &Path) -> anyhow::Result<()> {
     let place = tools.display();
     eprintln!("{requirement} is missing; installing it into {place}");
@@ -365,7 +372,8 @@ fn apt() -> Command {
     command
 }
 
-/// Prevents packages from starting their servers during installation, because the tests start private ones.
+/// Prevents packages from starting their servers during installation, because the tests start
+/// private ones.
 struct NoAutostart(Option<PathBuf>);
 
 impl NoAutostart {

@@ -1,4 +1,5 @@
-//! The tests use the features of the default build and share one build of third-party crates, and a release has none of their features.
+//! The tests use the features of the default build and share one build of third-party crates, and a
+//! release has none of their features.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +7,8 @@ use crate::metadata::Metadata;
 use crate::shell;
 use crate::violation::Violation;
 
-/// Packages and features that only tests may need. sqlx is for the transactions of an application that uses our crates.
+/// Packages and features that only tests may need. sqlx is for the transactions of an application
+/// that uses our crates.
 const ONLY_FOR_TESTS: [&str; 4] = [
     "conformance",
     "sqlx",
@@ -58,7 +60,8 @@ fn test_features_of_a_release() -> anyhow::Result<Vec<Violation>> {
         .collect())
 }
 
-/// After `cargo demo`, `cargo sim` must compile only its own package. The selections are those of the two aliases.
+/// After `cargo demo`, `cargo sim` must compile only its own package. The selections are those of
+/// the two aliases.
 fn dependencies_that_the_simulator_rebuilds() -> anyhow::Result<Vec<Violation>> {
     let demo = tree(&["--package=stanchion", "--features=dev", "--edges=no-dev"])?;
     let demo: BTreeSet<&str> = demo.lines().collect();
@@ -95,8 +98,9 @@ fn sql_drivers_of_the_limiter() -> anyhow::Result<Vec<Violation>> {
     Ok(drivers.map(violation).collect())
 }
 
-/// Lists the packages of a build, each with its features. It omits `conformance`, which only adds tests, the store's `sqlx`, which only
-/// adds another kind of transaction, and the server's `dev`, which selects them.
+/// Lists the packages of a build, each with its features. It omits `conformance`, which only adds
+/// tests, the store's `sqlx`, which only adds another kind of transaction, and the server's `dev`,
+/// which selects them.
 fn packages(selection: &[&str]) -> anyhow::Result<BTreeSet<String>> {
     let text = tree(selection)?
         .replace("conformance,", "")

@@ -1,7 +1,8 @@
 //! The figures that the README and the handbook's benchmarks quote are in the lab's reports.
 //!
-//! A new run replaces a report, and leaves its quotations behind. Each number in a paragraph or a table row must therefore occur in a
-//! report that it names, perhaps with more decimals. The rule does not know what a number means, so a small one can match by chance.
+//! A new run replaces a report, and leaves its quotations behind. Each number in a paragraph or a
+//! table row must therefore occur in a report that it names, perhaps with more decimals. The rule
+//! does not know what a number means, so a small one can match by chance.
 
 use super::File;
 use crate::violation::Violation;
@@ -28,7 +29,8 @@ pub(super) fn check(files: &[File]) -> Vec<Violation> {
     violations
 }
 
-/// Returns the paragraphs and table rows that have reports. A row also has those of the paragraph before its table.
+/// Returns the paragraphs and table rows that have reports. A row also has those of the paragraph
+/// before its table.
 fn quotations(text: &str) -> Vec<(&str, Vec<&str>)> {
     let mut passages = Vec::new();
     let mut previous = "";
@@ -71,7 +73,8 @@ fn measurements(reports: &[&str], files: &[File]) -> Vec<f64> {
         .collect()
 }
 
-/// Returns the numbers of a text without their thousands separators. A version such as 0.3.0 is not a number.
+/// Returns the numbers of a text without their thousands separators. A version such as 0.3.0 is not
+/// a number.
 fn numbers(text: &str) -> impl Iterator<Item = String> {
     text.split(|symbol| !matches!(symbol, '0'..='9' | '.' | ','))
         .map(|word| word.trim_matches(['.', ',']).replace(',', ""))

@@ -1,4 +1,5 @@
-//! Links in Markdown files lead to a file and a heading that exist. `cargo xtask book` also checks that those of the handbook stay inside it.
+//! Links in Markdown files lead to a file and a heading that exist. `cargo xtask book` also checks
+//! that those of the handbook stay inside it.
 
 use std::path::Path;
 

@@ -1,4 +1,5 @@
-//! Every source file is part of a crate. The compiler ignores a file without a `mod` line, so its tests would silently never run.
+//! Every source file is part of a crate. The compiler ignores a file without a `mod` line, so its
+//! tests would silently never run.
 
 use super::File;
 use crate::violation::Violation;

@@ -106,7 +106,8 @@ fn quoted(rest: &str, quote: char) -> usize {
     rest.len()
 }
 
-/// Returns the length of a character literal. A lifetime has no closing quote after its first letter.
+/// Returns the length of a character literal. A lifetime has no closing quote after its first
+/// letter.
 fn character(rest: &str) -> Option<usize> {
     let inner = rest.strip_prefix('\'')?;
     let first = inner.chars().next()?;

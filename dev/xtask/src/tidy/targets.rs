@@ -1,5 +1,5 @@
-//! A library without unit tests or examples sets `test = false` or `doctest = false`, which saves its second compilation. Cargo would
-//! then silently skip the first test or example that is added.
+//! A library without unit tests or examples sets `test = false` or `doctest = false`, which saves
+//! its second compilation. Cargo would then silently skip the first test or example that is added.
 
 use super::File;
 use super::rust::divide;

@@ -1,4 +1,5 @@
-//! The demo server that receives the example commands, or the training for BOLT. The `demo-server` binary of testkit runs it.
+//! The demo server that receives the example commands, or the training for BOLT. The `demo-server`
+//! binary of testkit runs it.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpListener;
@@ -19,7 +20,8 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    /// Starts `binary` with further `options` in `directory`, and waits until it listens. `target` is cargo's build directory.
+    /// Starts `binary` with further `options` in `directory`, and waits until it listens. `target`
+    /// is cargo's build directory.
     pub(crate) fn start(
         target: &Path,
         binary: &Path,

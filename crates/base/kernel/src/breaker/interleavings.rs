@@ -11,10 +11,12 @@ use crate::Timestamp;
 
 const TRIALS: u32 = 2;
 
-/// Runs `call` in three threads. It returns whether its trial is still in progress. Afterwards the rest of the trials must be free.
+/// Runs `call` in three threads. It returns whether its trial is still in progress. Afterwards the
+/// rest of the trials must be free.
 fn check(call: fn(&Breaker) -> bool) {
     let mut model = loom::model::Builder::new();
-    // Most races need only one or two switches between threads, and each further one multiplies the interleavings.
+    // Most races need only one or two switches between threads, and each further one multiplies the
+    // interleavings.
     model.preemption_bound = small_or_large(Some(3), None);
     model.check(move || {
         let (clock, time) = Clock::manual(Timestamp::default());
@@ -31,7 +33,8 @@ fn check(call: fn(&Breaker) -> bool) {
             let breaker = Arc::clone(&breaker);
             thread::spawn(move || call(&breaker))
         });
-        // The result of a call from the closed state must neither close the breaker nor free a trial.
+        // The result of a call from the closed state must neither close the breaker nor free a
+        // trial.
         early.finish(true);
         let mut trials = u32::from(call(&breaker));
         for thread in threads {

@@ -15,7 +15,8 @@ pub struct BreakerConfig {
     pub slow_call: Duration,
     /// Duration of the open state. It grows with each failed trial.
     pub open_time: Backoff,
-    /// Maximum number of concurrent calls in the half-open state, at least 1. The first result decides.
+    /// Maximum number of concurrent calls in the half-open state, at least 1. The first result
+    /// decides.
     pub trials: u32,
     /// Time after which trials without a result open the breaker again.
     pub trial_deadline: Duration,
@@ -24,8 +25,9 @@ pub struct BreakerConfig {
 impl BreakerConfig {
     /// Creates the settings for calls with this timeout.
     ///
-    /// The breaker opens if 10 of 20 calls fail, or if 16 of 20 take half of the timeout. The open time grows to a quarter of the timeout,
-    /// and to one second at most. Longer pauses would only delay the recovery, because three trials are little load.
+    /// The breaker opens if 10 of 20 calls fail, or if 16 of 20 take half of the timeout. The open
+    /// time grows to a quarter of the timeout, and to one second at most. Longer pauses would only
+    /// delay the recovery, because three trials are little load.
     pub fn for_timeout(timeout: Duration) -> Self {
         let cap = (timeout / 4).min(Duration::from_secs(1));
         Self {

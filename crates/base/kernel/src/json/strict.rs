@@ -1,4 +1,5 @@
-//! One JSON form for each type. `serde_json` alone also reads a struct from an array, and a name of an enum from an object.
+//! One JSON form for each type. `serde_json` alone also reads a struct from an array, and a name of
+//! an enum from an object.
 
 use std::fmt;
 
@@ -89,7 +90,8 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Strict<V> {
 /// Visitor of an integer that also accepts `4900.0`, as JSON Schema does.
 struct Integer<V>(V);
 
-/// Largest integer that may be written as a float. Above it, the rounding of the parser could result in another integer.
+/// Largest integer that may be written as a float. Above it, the rounding of the parser could
+/// result in another integer.
 const MAX_FLOAT: f64 = 1e15;
 
 impl<'de, V: Visitor<'de>> Visitor<'de> for Integer<V> {

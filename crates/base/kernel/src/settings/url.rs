@@ -59,8 +59,8 @@ impl Serialize for ServerUrl {
     }
 }
 
-/// Checks that no delimiter ends the password of a URL early. A client would take its parts for the host and the port, send them to
-/// a name server, and show them in its errors.
+/// Checks that no delimiter ends the password of a URL early. A client would take its parts for the
+/// host and the port, send them to a name server, and show them in its errors.
 ///
 /// # Errors
 /// The reason, without any part of the URL.
@@ -136,7 +136,8 @@ fn redact_url(word: &str) -> String {
     format!("{scheme}{user}@{}", redact_host(host))
 }
 
-/// Redacts the part of a URL after the user. Text after `:` that is not a port is the password of a URL without a host.
+/// Redacts the part of a URL after the user. Text after `:` that is not a port is the password of a
+/// URL without a host.
 fn redact_host(text: &str) -> String {
     let end = text.find(['/', '?', '#']).unwrap_or(text.len());
     let (hosts, path) = text.split_at(end);

@@ -8,7 +8,8 @@ use crate::{StoreError, Tx, TxKind};
 const APPEND_SQLITE: &str = "INSERT INTO stanchion_store_feed (topic, key, version, kind, state, at_us) VALUES (?1, ?2, ?3, ?4, ?5, ?6)";
 const APPEND_POSTGRES: &str = "INSERT INTO stanchion_store.feed (topic, key, version, kind, state)
     SELECT * FROM unnest($1::text[], $2::text[], $3::bigint[], $4::text[], $5::text[])";
-/// Most writes have one change, and PostgreSQL needs half as many instructions for it without `unnest`.
+/// Most writes have one change, and PostgreSQL needs half as many instructions for it without
+/// `unnest`.
 const APPEND_ONE_POSTGRES: &str = "INSERT INTO stanchion_store.feed (topic, key, version, kind, state) VALUES ($1, $2, $3, $4, $5)";
 
 /// Appends changes in a transaction of either database, like [`append_sqlite`].
@@ -26,8 +27,8 @@ pub async fn append(tx: &mut Tx, changes: Vec<Change>) -> Result<(), StoreError>
     }
 }
 
-/// Appends changes in the current transaction. Call it after the rows are locked or written, so that the numbers of a row's changes
-/// increase in commit order.
+/// Appends changes in the current transaction. Call it after the rows are locked or written, so
+/// that the numbers of a row's changes increase in commit order.
 pub fn append_sqlite(
     connection: &Connection,
     now: Timestamp,

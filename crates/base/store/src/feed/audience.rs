@@ -2,12 +2,14 @@
 
 use std::collections::BTreeSet;
 
-/// First word of a payload that wakes workers. The names of the queues follow, unless it is meant for all.
+/// First word of a payload that wakes workers. The names of the queues follow, unless it is meant
+/// for all.
 const JOBS: &str = "jobs";
 /// PostgreSQL rejects a longer payload.
 const MAX_PAYLOAD_BYTES: usize = 7999;
 
-/// Recipients of a hint. Each idle worker responds to a hint with a claim, so it should get only those about its own queues.
+/// Recipients of a hint. Each idle worker responds to a hint with a claim, so it should get only
+/// those about its own queues.
 ///
 /// The consumers of the feed are always included, because dead letters appear in it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -16,8 +16,8 @@ const FINGERPRINT: [u8; 16] = [0; 16];
 pub struct ClientPosition(pub(super) Position);
 
 impl ClientPosition {
-    /// The position of a client that starts on a standby, where the feed cannot be read. [`Store::changes`] fails until the promotion,
-    /// and then reports missing changes.
+    /// The position of a client that starts on a standby, where the feed cannot be read.
+    /// [`Store::changes`] fails until the promotion, and then reports missing changes.
     pub const UNKNOWN: Self = Self(Position::UNKNOWN);
 
     /// Returns the incarnation of the database, within which the numbers of entries are unique.
@@ -54,9 +54,11 @@ impl Store {
     /// Returns a position from which a client reads every change in the feed that was made at
     /// `time` or later. It may also get a few earlier changes.
     ///
-    /// It reads the whole feed, because an index on the time would slow down every write for the sake of a rare call.
+    /// It reads the whole feed, because an index on the time would slow down every write for the
+    /// sake of a rare call.
     pub async fn position_before(&self, time: Timestamp) -> Result<ClientPosition, StoreError> {
-        // This position comes first, so that it is before the changes that the next query does not see.
+        // This position comes first, so that it is before the changes that the next query does not
+        // see.
         let newest = position_at(self, Start::Now).await?;
         let position = match self.backend() {
             Backend::Sqlite(sqlite) => poll_sqlite::rewind(sqlite, newest, time).await?,
@@ -65,7 +67,8 @@ impl Store {
         Ok(ClientPosition(position))
     }
 
-    /// Returns the position at which a client continues after [`Store::changes`] has reported missing changes at `lost`.
+    /// Returns the position at which a client continues after [`Store::changes`] has reported
+    /// missing changes at `lost`.
     ///
     /// After a failover or a restore, the client gets all unread changes that still exist, and may
     /// get some again that it has already read. If its changes were pruned because it fell too far
@@ -92,8 +95,8 @@ impl Store {
         }
     }
 
-    /// Reads up to `limit` changes after a position; `None` if some may be missing, because they were pruned, or because the
-    /// database was restored or failed over.
+    /// Reads up to `limit` changes after a position; `None` if some may be missing, because they
+    /// were pruned, or because the database was restored or failed over.
     pub async fn changes(
         &self,
         after: &ClientPosition,

@@ -1,5 +1,5 @@
--- Returns the state of the feed, and up to $4 entries of transactions that are not finished in the snapshot $1. The whole statement uses
--- one snapshot, which pg_current_snapshot() returns.
+-- Returns the state of the feed, and up to $4 entries of transactions that are not finished in the
+-- snapshot $1. The whole statement uses one snapshot, which pg_current_snapshot() returns.
 SELECT now.*, f.seq, f.xid::text::bigint AS xid, f.topic, f.key, f.version, f.kind, f.state, f.at
 FROM (
     SELECT
@@ -10,8 +10,9 @@ FROM (
         log.replayed,
         current_setting('synchronous_standby_names') <> ''
             AND current_setting('synchronous_commit') NOT IN ('off', 'local') AS is_synchronous,
-        -- The timeline changes after a failover and after a restore to an earlier point. So does the start time, which replaces an
-        -- unknown timeline, but it also changes with each restart.
+        -- The timeline changes after a failover and after a restore to an earlier point. So does
+        -- the start time, which replaces an unknown timeline, but it also changes with each
+        -- restart.
         concat_ws(
             '/', i.id, cluster.id,
             coalesce(
@@ -33,9 +34,9 @@ FROM (
             WHEN p.xid IS NULL THEN 1
             ELSE least(p.xid::text::bigint + 1, pg_snapshot_xmin(pg_current_snapshot())::text::bigint)
         END AS oldest_xid,
-        -- The newest entry of the last poll ($2, $3) is missing if the database was replaced by an older copy.
-        -- The range and the order select the primary key. With `seq = $2`, a plan that was made when
-        -- pruning had left one entry would read the whole index by transaction.
+        -- The newest entry of the last poll ($2, $3) is missing if the database was replaced by an
+        -- older copy. The range and the order select the primary key. With `seq = $2`, a plan that
+        -- was made when pruning had left one entry would read the whole index by transaction.
         $2 <= coalesce(p.seq, 0) OR coalesce(
             (SELECT at = $3 FROM stanchion_store.feed WHERE seq BETWEEN $2 AND $2 ORDER BY seq),
             false
@@ -52,7 +53,8 @@ FROM (
             ),
             false
         ) AS missed
-    -- Tables with one row are never analyzed. Without the limits, the planner would expect thousands, and plan each call anew.
+    -- Tables with one row are never analyzed. Without the limits, the planner would expect
+    -- thousands, and plan each call anew.
     FROM (SELECT *, xmin, tableoid FROM stanchion_store.instance LIMIT 1) AS i
     CROSS JOIN stanchion_store.cluster_id() AS cluster (id)
     CROSS JOIN ROWS FROM (stanchion_store.timeline(), stanchion_store.log_positions()) AS log (timeline, written, replayed)

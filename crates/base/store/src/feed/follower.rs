@@ -1,9 +1,11 @@
 //! Keeps derived state, such as a cache or an index, in step with the change feed.
 //!
-//! The hard part is knowing how fresh that state is. Suppose a server begins to read the feed at 12:00:00, and an import has left three
-//! pages of changes. Meanwhile, at 12:00:01, an API key is revoked and a caller asks the server to catch up. When the last page has been
-//! applied at 12:00:02, the state is fresh as of 12:00:00, not 12:00:02, because all three pages may come from one snapshot that lacks the
-//! revocation. So the follower dates a read by its *start*, however many pages and retries it takes, and the caller waits for the next one.
+//! The hard part is knowing how fresh that state is. Suppose a server begins to read the feed at
+//! 12:00:00, and an import has left three pages of changes. Meanwhile, at 12:00:01, an API key is
+//! revoked and a caller asks the server to catch up. When the last page has been applied at
+//! 12:00:02, the state is fresh as of 12:00:00, not 12:00:02, because all three pages may come from
+//! one snapshot that lacks the revocation. So the follower dates a read by its *start*, however
+//! many pages and retries it takes, and the caller waits for the next one.
 
 use std::fmt::Display;
 use std::sync::Arc;
@@ -18,7 +20,8 @@ use crate::StoreError;
 
 /// Pause after an error. It is short, because caches cannot be used for long without the feed.
 const RETRY: Duration = Duration::from_millis(50);
-/// Shortest pause between two reads for which no caller waits. Without it, every follower of every server would read after every commit.
+/// Shortest pause between two reads for which no caller waits. Without it, every follower of every
+/// server would read after every commit.
 const MIN_PAUSE: Duration = Duration::from_millis(10);
 
 /// State that a [`Follower`] keeps up to date.
@@ -29,7 +32,8 @@ pub trait Consumer: Send {
     /// Applies a page, which can be empty. After an error it is called again with the same page.
     fn apply(&mut self, page: &Page) -> impl Future<Output = Result<(), Self::Error>> + Send;
 
-    /// Whether an error ends [`Follower::follow`]. By default, the follower retries after every error.
+    /// Whether an error ends [`Follower::follow`]. By default, the follower retries after every
+    /// error.
     fn is_fatal(&self, _error: &Self::Error) -> bool {
         false
     }
@@ -40,8 +44,9 @@ pub trait Consumer: Send {
 pub struct Page {
     /// New entries. The changes of a key are in commit order.
     pub entries: Vec<Entry>,
-    /// Whether changes may be missing, because they were pruned unread, or the database was restored or failed over. The consumer must
-    /// discard its state. The next page begins with the next change.
+    /// Whether changes may be missing, because they were pruned unread, or the database was
+    /// restored or failed over. The consumer must discard its state. The next page begins with the
+    /// next change.
     pub has_gap: bool,
     /// Position after this page.
     pub position: ClientPosition,
@@ -50,7 +55,8 @@ pub struct Page {
     pub fresh_as_of: Option<Duration>,
 }
 
-/// Reads the change feed for one [`Consumer`], and lets callers wait until it has caught up. Cheap to clone.
+/// Reads the change feed for one [`Consumer`], and lets callers wait until it has caught up. Cheap
+/// to clone.
 ///
 /// By default it reads whenever it is notified of a commit, and at least every
 /// [`feed_poll`](crate::StoreConfig::feed_poll). It pauses for 10 ms between two reads, unless a
@@ -88,8 +94,8 @@ pub enum NotCaughtUp {
 }
 
 impl Follower {
-    /// Creates a follower that ignores hints and pauses for `interval` between two reads, unless a caller waits. This suits a consumer
-    /// for which a batch of changes costs about as much as one.
+    /// Creates a follower that ignores hints and pauses for `interval` between two reads, unless a
+    /// caller waits. This suits a consumer for which a batch of changes costs about as much as one.
     pub fn with_interval(interval: Duration) -> Self {
         Self {
             interval: Some(interval),
@@ -97,8 +103,8 @@ impl Follower {
         }
     }
 
-    /// Passes the changes of `tail` to `consumer`, until it has a [fatal](Consumer::is_fatal) error. Waiting callers then keep waiting
-    /// for the next call of this method.
+    /// Passes the changes of `tail` to `consumer`, until it has a [fatal](Consumer::is_fatal)
+    /// error. Waiting callers then keep waiting for the next call of this method.
     pub async fn follow<C: Consumer>(&self, mut tail: Tail, consumer: &mut C) -> C::Error {
         // The last call before the read in progress, and the start of that read.
         let mut read = None;
@@ -127,7 +133,8 @@ impl Follower {
                     if !std::mem::replace(&mut is_failing, true) {
                         tracing::warn!(consumer = tail.name(), %error, "cannot read the change feed");
                     }
-                    // Without a page the read has no snapshot yet, so the next attempt is a new read.
+                    // Without a page the read has no snapshot yet, so the next attempt is a new
+                    // read.
                     if !has_page && unapplied.is_none() {
                         read = None;
                     }
@@ -159,7 +166,8 @@ impl Follower {
         }
     }
 
-    /// Waits until the consumer has all changes that are committed now. One read of the feed serves all waiting callers.
+    /// Waits until the consumer has all changes that are committed now. One read of the feed serves
+    /// all waiting callers.
     pub async fn catch_up(&self, at_most: Duration) -> Result<(), NotCaughtUp> {
         let mut answered = self.callers.answered.subscribe();
         let call = self.callers.last.fetch_add(1, Ordering::SeqCst) + 1;
@@ -185,7 +193,8 @@ impl Follower {
     }
 }
 
-/// Applies the next page of a read that began at `started`, and returns whether it was the last one. A page that fails stays in `unapplied`.
+/// Applies the next page of a read that began at `started`, and returns whether it was the last
+/// one. A page that fails stays in `unapplied`.
 async fn advance<C: Consumer>(
     tail: &mut Tail,
     started: Duration,

@@ -15,7 +15,8 @@ const CHANNEL: &str = "stanchion_feed";
 const SEND_PAUSE: Duration = Duration::from_millis(2);
 /// Pause before a listener reconnects. Consumers still poll in the meantime.
 const RECONNECT_AFTER: Duration = Duration::from_millis(500);
-/// Time without notifications after which a listener reconnects, because it cannot detect a dead server.
+/// Time without notifications after which a listener reconnects, because it cannot detect a dead
+/// server.
 const SILENCE: Duration = Duration::from_mins(1);
 
 /// The subscribers in this process.
@@ -60,8 +61,8 @@ struct Pending {
 
 /// Tells all servers that the feed may have new entries, or that there may be jobs to claim.
 ///
-/// On PostgreSQL, `NOTIFY` is sent after the commit and not in the transaction, because PostgreSQL commits transactions with
-/// `NOTIFY` one after another. Hints in quick succession are combined.
+/// On PostgreSQL, `NOTIFY` is sent after the commit and not in the transaction, because PostgreSQL
+/// commits transactions with `NOTIFY` one after another. Hints in quick succession are combined.
 #[derive(Clone, Debug)]
 pub(crate) struct Hint {
     here: Subscribers,

@@ -1,10 +1,13 @@
-//! Changes that are too frequent to get an entry each. The catalog and the stock use this for SKUs whose quantity may have changed.
+//! Changes that are too frequent to get an entry each. The catalog and the stock use this for SKUs
+//! whose quantity may have changed.
 //!
-//! A flash sale changes one SKU thousands of times a second, and every consumer of the feed would have to read all those entries. Instead,
-//! a write only notes its keys in a second table, in its own transaction. A background task reads the notes, and replaces them with one
-//! entry for each key. It does that in one transaction, so a crash loses nothing.
+//! A flash sale changes one SKU thousands of times a second, and every consumer of the feed would
+//! have to read all those entries. Instead, a write only notes its keys in a second table, in its
+//! own transaction. A background task reads the notes, and replaces them with one entry for each
+//! key. It does that in one transaction, so a crash loses nothing.
 //!
-//! Servers need no leader for this. Each waits until the oldest note has reached a certain age, and only one can delete the notes.
+//! Servers need no leader for this. Each waits until the oldest note has reached a certain age, and
+//! only one can delete the notes.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -106,8 +109,8 @@ impl Pending {
         }))
     }
 
-    /// Replaces the notes with entries in the feed, and returns the number of notes. If another server was faster, it changes nothing and
-    /// returns 0.
+    /// Replaces the notes with entries in the feed, and returns the number of notes. If another
+    /// server was faster, it changes nothing and returns 0.
     pub async fn replace(self, store: &Store, changes: Vec<Change>) -> Result<usize, StoreError> {
         let ids: Vec<i64> = self.notes.iter().map(|(id, _)| *id).collect();
         let mut tx = store.begin().await?;

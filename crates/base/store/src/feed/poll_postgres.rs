@@ -1,13 +1,17 @@
-//! Reads the change feed on PostgreSQL, where rows do not become visible in the order of their numbers.
+//! Reads the change feed on PostgreSQL, where rows do not become visible in the order of their
+//! numbers.
 //!
-//! Suppose transaction A appends entry 41, and B appends entry 42 and commits first. A consumer that remembered "I have read up to 42"
-//! would never see 41. Waiting for A is no solution either, because one slow transaction would then delay all changes.
+//! Suppose transaction A appends entry 41, and B appends entry 42 and commits first. A consumer
+//! that remembered "I have read up to 42" would never see 41. Waiting for A is no solution either,
+//! because one slow transaction would then delay all changes.
 //!
-//! So a position is a snapshot, here "everything except A". The next poll returns the entries of the transactions that have finished since
-//! that snapshot, and 41 arrives late but is not lost. If they need several pages, all pages are read against the same pair of snapshots.
+//! So a position is a snapshot, here "everything except A". The next poll returns the entries of
+//! the transactions that have finished since that snapshot, and 41 arrives late but is not lost. If
+//! they need several pages, all pages are read against the same pair of snapshots.
 //!
-//! Transaction ids mean nothing in another copy of the database. The first page therefore also checks that the database is still the one of
-//! the position, and reports missed changes after a restore, or a failover that may have lost commits.
+//! Transaction ids mean nothing in another copy of the database. The first page therefore also
+//! checks that the database is still the one of the position, and reports missed changes after a
+//! restore, or a failover that may have lost commits.
 
 use stanchion_kernel::{Timestamp, Uuid};
 
@@ -99,7 +103,8 @@ impl Postgres {
     }
 }
 
-/// Position of a new consumer. A database that was restored from a dump gets a new incarnation first.
+/// Position of a new consumer. A database that was restored from a dump gets a new incarnation
+/// first.
 pub(super) async fn start(
     store: &Store,
     postgres: &Postgres,
@@ -145,7 +150,8 @@ pub(super) async fn rewind(
     Ok(position)
 }
 
-/// Moves `position` back before all entries that a consumer at `lost`, a position of another incarnation, has not read.
+/// Moves `position` back before all entries that a consumer at `lost`, a position of another
+/// incarnation, has not read.
 pub(super) async fn rewind_to_lost(
     postgres: &Postgres,
     mut position: Position,
@@ -167,14 +173,16 @@ async fn state(postgres: &Postgres, seen: &Seen) -> Result<State, StoreError> {
     Ok(state)
 }
 
-/// Reads the first page. On a new timeline, it first records whether the promotion has lost anything, which decides the incarnation.
+/// Reads the first page. On a new timeline, it first records whether the promotion has lost
+/// anything, which decides the incarnation.
 async fn state_and_page(
     postgres: &Postgres,
     name: &'static str,
     seen: &Seen,
     limit: usize,
 ) -> Result<(State, Vec<PgRow>), StoreError> {
-    // Taken before the query, because a concurrent poll can record the verdict too late for this one's snapshot.
+    // Taken before the query, because a concurrent poll can record the verdict too late for this
+    // one's snapshot.
     let old = postgres.last_log.get();
     let mut rows = postgres
         .timed(name, first_page(postgres, seen, limit))
@@ -199,7 +207,8 @@ async fn state_and_page(
     Ok((state, rows))
 }
 
-/// Newest transaction with entries that are not among the newest ones, or were pruned; 0 if there is none.
+/// Newest transaction with entries that are not among the newest ones, or were pruned; 0 if there
+/// is none.
 async fn left_out(postgres: &Postgres, newest: usize) -> Result<u64, StoreError> {
     let query = query_scalar(LEFT_OUT).bind(i64::try_from(newest).unwrap_or(i64::MAX));
     let query = query.fetch_one(postgres.pool());
@@ -246,8 +255,9 @@ pub(super) async fn poll(
         Some(reading) => {
             let rows = next_page(postgres, seen, reading, limit);
             let rows = postgres.timed("feed_next_page", rows).await?;
-            // The state is read last, so that it includes all entries that were pruned before the page was read. It checks the
-            // later snapshot, because the consumer already has a part of that one.
+            // The state is read last, so that it includes all entries that were pruned before the
+            // page was read. It checks the later snapshot, because the consumer already has a part
+            // of that one.
             let state = state(postgres, &reading.until).await?;
             if let Some(other) = state.other_history(position) {
                 return Ok(other);

@@ -34,7 +34,8 @@ pub struct Transactions {
 }
 
 impl Position {
-    /// The position of a consumer that starts on a standby. Its first read after the promotion reports missing changes.
+    /// The position of a consumer that starts on a standby. Its first read after the promotion
+    /// reports missing changes.
     pub(crate) const UNKNOWN: Self = Self {
         incarnation: 0,
         seen: Seen {
@@ -66,7 +67,8 @@ impl Position {
 pub(crate) struct Seen {
     /// PostgreSQL: snapshot in which the transactions of these entries are finished.
     pub(crate) snapshot: String,
-    /// SQLite: all entries up to this one. PostgreSQL: the newest entry. If it is missing, the database was replaced by an older copy.
+    /// SQLite: all entries up to this one. PostgreSQL: the newest entry. If it is missing, the
+    /// database was replaced by an older copy.
     pub(crate) newest: Newest,
 }
 
@@ -86,7 +88,8 @@ pub(crate) struct Reading {
 
 /// Removes the transactions after `last` from a snapshot; `None` if the snapshot is invalid.
 ///
-/// `last` is committed, so that it is on disk. After a crash, PostgreSQL can use the later ids again.
+/// `last` is committed, so that it is on disk. After a crash, PostgreSQL can use the later ids
+/// again.
 pub(crate) fn until(snapshot: &str, last: u64) -> Option<String> {
     let mut parts = snapshot.splitn(3, ':');
     let first: u64 = parts.next()?.parse().ok()?;

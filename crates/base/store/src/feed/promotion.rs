@@ -1,11 +1,14 @@
-//! Decides whether the promotion of a standby has lost anything. If not, the database keeps its incarnation and no consumer notices.
+//! Decides whether the promotion of a standby has lost anything. If not, the database keeps its
+//! incarnation and no consumer notices.
 //!
-//! The new primary cannot tell, because it does not know what it never received. But each process that polls the feed knows how far the
-//! old primary's log went at its last poll. If the standby replayed at least that much, only commits after that poll can be missing. If the
-//! old primary was also synchronous, those became visible only after the standby had them.
+//! The new primary cannot tell, because it does not know what it never received. But each process
+//! that polls the feed knows how far the old primary's log went at its last poll. If the standby
+//! replayed at least that much, only commits after that poll can be missing. If the old primary was
+//! also synchronous, those became visible only after the standby had them.
 //!
-//! Each process that saw the old primary records its verdict before it reads on. One doubt is enough for a new incarnation, and so is the
-//! lack of any verdict, as after a restore to an earlier point.
+//! Each process that saw the old primary records its verdict before it reads on. One doubt is
+//! enough for a new incarnation, and so is the lack of any verdict, as after a restore to an
+//! earlier point.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -17,7 +20,8 @@ use crate::postgres::{PgRow, query};
 use crate::{Postgres, StoreError};
 
 const RECORD: &str = include_str!("promotion_postgres.sql");
-/// Age from which a poll proves nothing, because the primary may have continued without its standby since.
+/// Age from which a poll proves nothing, because the primary may have continued without its standby
+/// since.
 const MAX_AGE: Duration = Duration::from_mins(2);
 
 /// The write-ahead log of a primary, as one poll saw it.
@@ -32,7 +36,8 @@ pub(super) struct Log {
     /// End of the parent timeline, if the server has not restarted since its promotion.
     promoted_at: Option<i64>,
     is_synchronous: bool,
-    /// Whether this process has since read from a standby that was behind. A cache or an index may then hold outdated rows.
+    /// Whether this process has since read from a standby that was behind. A cache or an index may
+    /// then hold outdated rows.
     has_stale_reads: bool,
     polled_at: Duration,
 }
@@ -82,7 +87,8 @@ impl Log {
         }
     }
 
-    /// Records this process's verdict on the change to `new`. `has_newest_entry` says whether the newest entry of this poll exists there.
+    /// Records this process's verdict on the change to `new`. `has_newest_entry` says whether the
+    /// newest entry of this poll exists there.
     pub(super) async fn record_promotion(
         &self,
         postgres: &Postgres,

@@ -7,11 +7,13 @@ use crate::store::{Backend, Store};
 const PRUNE_SQLITE: &str = "DELETE FROM stanchion_store_feed
     WHERE seq IN (SELECT seq FROM stanchion_store_feed ORDER BY seq LIMIT ?2) AND at_us < ?1";
 const PRUNE_POSTGRES: &str = include_str!("prune_postgres.sql");
-/// Number of entries that one transaction deletes. It delays other writers by a few milliseconds at most.
+/// Number of entries that one transaction deletes. It delays other writers by a few milliseconds at
+/// most.
 const CHUNK: i64 = 5_000;
 
 impl Store {
-    /// Deletes entries that are older than `feed_retention`, in short transactions. Returns their number.
+    /// Deletes entries that are older than `feed_retention`, in short transactions. Returns their
+    /// number.
     pub async fn prune_feed(&self) -> Result<u64, StoreError> {
         let mut pruned = 0;
         loop {

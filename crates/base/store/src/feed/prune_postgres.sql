@@ -1,5 +1,5 @@
--- Deletes the oldest entries by the primary key, and stores the newest pruned transaction and number. The newest entry stays, because it
--- identifies the history of the database.
+-- Deletes the oldest entries by the primary key, and stores the newest pruned transaction and
+-- number. The newest entry stays, because it identifies the history of the database.
 WITH oldest AS (
     SELECT seq FROM stanchion_store.feed ORDER BY seq LIMIT $2
 ), pruned AS (

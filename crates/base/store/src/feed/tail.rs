@@ -21,7 +21,8 @@ pub struct Tail {
     hints: watch::Receiver<u64>,
     /// Start of the last successful poll.
     read_at: Duration,
-    /// Whether the position was saved between two pages, so that the next page comes from an old snapshot.
+    /// Whether the position was saved between two pages, so that the next page comes from an old
+    /// snapshot.
     has_old_snapshot: bool,
     is_in_background: bool,
 }
@@ -31,8 +32,9 @@ pub struct Tail {
 pub struct Polled {
     /// New entries. The changes of a key are in commit order.
     pub entries: Vec<Entry>,
-    /// Whether changes may be missing, because entries were pruned unread, or the database was restored or failed over. The
-    /// consumer must rebuild its state, and continues with the next change.
+    /// Whether changes may be missing, because entries were pruned unread, or the database was
+    /// restored or failed over. The consumer must rebuild its state, and continues with the next
+    /// change.
     pub lagged: bool,
     /// Whether more entries may be waiting, usually because the page is full, so that the consumer
     /// should poll again at once. When a series of such polls ends with `false`, all changes that

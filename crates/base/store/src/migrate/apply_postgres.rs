@@ -1,10 +1,12 @@
 //! Migrates PostgreSQL while servers use it.
 //!
-//! PostgreSQL grants locks in the order of arrival. If `ALTER TABLE` waits for a report that reads the stock, every checkout queues up
-//! behind it, although the report alone would block none of them. So a step waits only briefly, rolls back, and tries again after a pause.
+//! PostgreSQL grants locks in the order of arrival. If `ALTER TABLE` waits for a report that reads
+//! the stock, every checkout queues up behind it, although the report alone would block none of
+//! them. So a step waits only briefly, rolls back, and tries again after a pause.
 //!
-//! The lock that keeps out other migrating processes has the same timeout. A waiting statement holds a snapshot, and `CREATE INDEX
-//! CONCURRENTLY` waits for all older snapshots, so a patient second process would deadlock with the first.
+//! The lock that keeps out other migrating processes has the same timeout. A waiting statement
+//! holds a snapshot, and `CREATE INDEX CONCURRENTLY` waits for all older snapshots, so a patient
+//! second process would deadlock with the first.
 
 use std::convert::Infallible;
 use std::sync::atomic::{AtomicI32, Ordering};
@@ -19,8 +21,9 @@ use crate::error::LOCK_TIMED_OUT;
 use crate::postgres::{Executor, query, query_as, query_scalar, script};
 use crate::{Postgres, StoreError};
 
-/// Longest wait for each lock. Several such waits fit into a checkout's deadline of 2 s. It is also far below PostgreSQL's
-/// `deadlock_timeout` of 1 s, so in a deadlock the migration gives way, and not the request.
+/// Longest wait for each lock. Several such waits fit into a checkout's deadline of 2 s. It is also
+/// far below PostgreSQL's `deadlock_timeout` of 1 s, so in a deadlock the migration gives way, and
+/// not the request.
 const LOCK_TIMEOUT: Duration = Duration::from_millis(100);
 /// Interval between looks for a blocking session. PostgreSQL can name it only during the wait.
 const WATCH_INTERVAL: Duration = Duration::from_millis(30);
@@ -29,7 +32,8 @@ const CREATE: &str = include_str!("create_postgres.sql");
 const SETTINGS: &str = include_str!("settings_postgres.sql");
 const BLOCKER: &str = include_str!("blocker_postgres.sql");
 const INVALID_INDEXES: &str = include_str!("invalid_indexes_postgres.sql");
-/// With `to_jsonb`, a table without the release columns is reported as [`Incompatible::Unversioned`] and not as a SQL error.
+/// With `to_jsonb`, a table without the release columns is reported as
+/// [`Incompatible::Unversioned`] and not as a SQL error.
 const APPLIED: &str =
     "SELECT version, checksum, to_jsonb(m) ->> 'applied_by', to_jsonb(m) ->> 'min_release'
     FROM stanchion_{component}.migrations AS m ORDER BY version";
@@ -42,7 +46,8 @@ const LOCK_TRANSACTION: &str =
     "SELECT pg_advisory_xact_lock(hashtextextended('stanchion migrate', 0))";
 const LOCK_SESSION: &str = "SELECT pg_advisory_lock(hashtextextended('stanchion migrate', 0))";
 
-/// Applies the missing steps, and returns the number of those that no other process has applied first.
+/// Applies the missing steps, and returns the number of those that no other process has applied
+/// first.
 pub(super) async fn apply(postgres: &Postgres, sets: &[Migrations]) -> Result<usize, StoreError> {
     let pending = history(postgres, sets)
         .await?
@@ -133,7 +138,8 @@ impl Runner<'_> {
         script(LOCK_SESSION).execute(&mut connection).await?;
         let is_missing = self.is_missing(&mut connection).await?;
         if is_missing {
-            // Such a step blocks no request while it waits, and a timeout would throw away the index that it has built.
+            // Such a step blocks no request while it waits, and a timeout would throw away the
+            // index that it has built.
             self.configure(&mut connection, MAX_WAIT).await?;
             let drops: Vec<String> = query_scalar(INVALID_INDEXES)
                 .bind(self.migration.component)
@@ -189,7 +195,8 @@ impl Runner<'_> {
         Ok(())
     }
 
-    /// Logs each session that blocks the step, and keeps the description of the last one in `blocker`.
+    /// Logs each session that blocks the step, and keeps the description of the last one in
+    /// `blocker`.
     async fn watch(&self, blocker: &mut String) -> Infallible {
         let mut logged_pid = None;
         loop {

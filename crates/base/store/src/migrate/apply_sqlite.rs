@@ -1,7 +1,8 @@
 //! Migrates a SQLite file.
 //!
-//! The copy and the steps of all crates share one write transaction. So the copy has every write from before the upgrade, even if an old
-//! server is still running, and a crash leaves no half-upgraded file that the next start would copy over the good one.
+//! The copy and the steps of all crates share one write transaction. So the copy has every write
+//! from before the upgrade, even if an old server is still running, and a crash leaves no
+//! half-upgraded file that the next start would copy over the good one.
 
 use std::error::Error;
 use std::fs::{self, File};
@@ -20,14 +21,16 @@ use super::{
 use crate::{Sqlite, StoreError};
 
 const CREATE: &str = include_str!("create_sqlite.sql");
-/// With `*`, a table without the release columns is reported as [`Incompatible::Unversioned`] and not as a SQL error.
+/// With `*`, a table without the release columns is reported as [`Incompatible::Unversioned`] and
+/// not as a SQL error.
 const APPLIED: &str = "SELECT * FROM stanchion_{component}_migrations ORDER BY version";
 const RECORD: &str = "INSERT INTO stanchion_{component}_migrations (version, name, checksum, applied_by, min_release)
     VALUES (?1, ?2, ?3, ?4, ?5)";
 const EXISTS: &str = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ?1";
 const COPY: &str = "VACUUM INTO CAST(?1 AS TEXT)";
 
-/// Applies the missing steps. With `copy`, a database that already has tables is first copied to that path.
+/// Applies the missing steps. With `copy`, a database that already has tables is first copied to
+/// that path.
 pub(super) async fn apply(
     sqlite: &Sqlite,
     sets: &[Migrations],
@@ -63,7 +66,8 @@ pub(super) async fn apply(
     Err(StoreError::MigrationBlocked(blocker))
 }
 
-/// Copies the database. An earlier copy stays until the new one is complete. The caller holds the write lock.
+/// Copies the database. An earlier copy stays until the new one is complete. The caller holds the
+/// write lock.
 fn replace_copy(database: &Path, copy: &Path) -> Result<(), StoreError> {
     let partial = copy.with_added_extension("partial");
     let _exists_only_after_a_crash = fs::remove_file(&partial);

@@ -1,5 +1,6 @@
--- The session with the oldest transaction among those that block the session $1. Its query is left out, because it can contain data.
--- For another role's session, the state and the age are visible only with `pg_read_all_stats`.
+-- The session with the oldest transaction among those that block the session $1. Its query is left
+-- out, because it can contain data. For another role's session, the state and the age are visible
+-- only with `pg_read_all_stats`.
 SELECT blocker.pid, format('session %s (%s)', blocker.pid, concat_ws(', ',
     nullif(blocker.backend_type, 'client backend'),
     'application ' || quote_literal(nullif(blocker.application_name, '')),

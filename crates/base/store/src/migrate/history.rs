@@ -1,7 +1,7 @@
 //! Decides whether this build can use a database or a backup.
 //!
-//! Release 0.1 cannot know whether a step of 0.3 has dropped a column that it needs. So the release that applies a step records the oldest
-//! release that still works with it.
+//! Release 0.1 cannot know whether a step of 0.3 has dropped a column that it needs. So the release
+//! that applies a step records the oldest release that still works with it.
 
 use serde::{Deserialize, Serialize};
 
@@ -77,7 +77,8 @@ impl MigrationHistory {
         releases.max_by_key(|release| release.numbers())
     }
 
-    /// Checks that a build with the migrations `sets` can use the data, once it has applied the missing steps.
+    /// Checks that a build with the migrations `sets` can use the data, once it has applied the
+    /// missing steps.
     pub fn check(&self, sets: &[Migrations]) -> Result<(), Incompatible> {
         let mut unknown = Vec::new();
         for set in sets {
@@ -107,7 +108,8 @@ impl MigrationHistory {
         }
     }
 
-    /// Checks the history and returns the missing steps in order. `steps_of` selects the steps for one kind of database.
+    /// Checks the history and returns the missing steps in order. `steps_of` selects the steps for
+    /// one kind of database.
     pub(super) fn pending(
         &self,
         sets: &[Migrations],

@@ -2,7 +2,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// Oldest release that keeps working after this build has migrated a database. A test says when to raise it.
+/// Oldest release that keeps working after this build has migrated a database. A test says when to
+/// raise it.
 const OLDEST_COMPATIBLE: &str = "0.3.0";
 
 /// A version of Stanchion: `0.2.0` for a release, or `0.2.0-dev` for any build that leads up to it.
@@ -19,7 +20,8 @@ impl Release {
         Self(OLDEST_COMPATIBLE.to_owned())
     }
 
-    /// Returns the major, minor and patch numbers, for comparisons. `0.2.0-dev` has those of `0.2.0`.
+    /// Returns the major, minor and patch numbers, for comparisons. `0.2.0-dev` has those of
+    /// `0.2.0`.
     pub fn numbers(&self) -> [u64; 3] {
         let mut parts = self.0.split(['.', '-']);
         std::array::from_fn(|_| parts.next().and_then(|part| part.parse().ok()).unwrap_or(0))

@@ -51,7 +51,8 @@ pub enum ObjectsError {
         /// Age of its last heartbeat.
         age: Duration,
     },
-    /// The store contains none of the newest objects of this database. Another server uses another store, or the objects are lost.
+    /// The store contains none of the newest objects of this database. Another server uses another
+    /// store, or the objects are lost.
     #[error(
         "the object store contains none of the newest images: set `media.store` to the store of the other servers; if the images \
          are lost, run `stanchion media adopt`"

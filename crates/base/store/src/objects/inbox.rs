@@ -14,7 +14,8 @@ use super::place::{self, Place};
 pub struct Inbox(Place);
 
 impl Inbox {
-    /// Opens a URL like [`Objects::open`](super::Objects::open), but creates no directory: an empty one would hide a typo.
+    /// Opens a URL like [`Objects::open`](super::Objects::open), but creates no directory: an empty
+    /// one would hide a typo.
     ///
     /// # Errors
     /// [`ObjectsError::Config`], or [`ObjectsError::NoStore`] for a missing directory.
@@ -30,8 +31,8 @@ impl Inbox {
     /// Reads the file with this key below the prefix of the URL.
     ///
     /// # Errors
-    /// [`ObjectsError::NotFound`], also for a key with `..` or an empty segment; [`ObjectsError::NoStore`],
-    /// [`ObjectsError::Unavailable`].
+    /// [`ObjectsError::NotFound`], also for a key with `..` or an empty segment;
+    /// [`ObjectsError::NoStore`], [`ObjectsError::Unavailable`].
     pub async fn read(
         &self,
         key: &str,

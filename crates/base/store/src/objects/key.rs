@@ -4,8 +4,8 @@ use std::str::FromStr;
 /// Largest length of a key, in bytes.
 const MAX_KEY: usize = 200;
 
-/// Key of an object: 1 to 200 lower-case letters, digits, `-`, `_`, `.` and `/`. The parts between slashes are not empty and do not
-/// start with a dot.
+/// Key of an object: 1 to 200 lower-case letters, digits, `-`, `_`, `.` and `/`. The parts between
+/// slashes are not empty and do not start with a dot.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ObjectKey(String);
 

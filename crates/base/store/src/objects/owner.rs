@@ -1,8 +1,9 @@
 //! The database that may delete objects of a store.
 //!
-//! A copy of a database contains the same references, but does not see the references that the original adds later. If it deleted
-//! objects, the original would lose them. Therefore the store names one database, by properties that a copy does not share.
-//! The processes of that database write a heartbeat to the store, because the store is all that they share with a copy.
+//! A copy of a database contains the same references, but does not see the references that the
+//! original adds later. If it deleted objects, the original would lose them. Therefore the store
+//! names one database, by properties that a copy does not share. The processes of that database
+//! write a heartbeat to the store, because the store is all that they share with a copy.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::time::{Duration, UNIX_EPOCH};
@@ -16,8 +17,9 @@ use crate::{Backend, StoreError};
 
 /// Name of the object that contains the owner. Keys of other objects have no capital letters.
 const NAME: &str = "OWNER";
-/// Name of the object with the time at which the owner was last alive, in microseconds since the Unix epoch. It is separate from
-/// [`NAME`], so that a late heartbeat cannot undo a change of the owner.
+/// Name of the object with the time at which the owner was last alive, in microseconds since the
+/// Unix epoch. It is separate from [`NAME`], so that a late heartbeat cannot undo a change of the
+/// owner.
 const HEARTBEAT: &str = "HEARTBEAT";
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(30);
 /// Age at which a heartbeat expires. It allows for failed writes and for clock skew.
@@ -35,10 +37,12 @@ pub enum IfAlive {
 }
 
 impl Objects {
-    /// Checks that this database is the owner of the store. A store without an owner gets this database as its owner.
+    /// Checks that this database is the owner of the store. A store without an owner gets this
+    /// database as its owner.
     ///
     /// # Errors
-    /// [`ObjectsError::OtherStore`], [`ObjectsError::NotOwner`], or errors of the object store and the database.
+    /// [`ObjectsError::OtherStore`], [`ObjectsError::NotOwner`], or errors of the object store and
+    /// the database.
     pub async fn claim(&self) -> Result<(), ObjectsError> {
         let database = self.database().await?;
         let owner = self.owner().await?;
@@ -62,11 +66,12 @@ impl Objects {
         }
     }
 
-    /// Makes this database the owner of the store. Returns the previous owner if it was another database.
+    /// Makes this database the owner of the store. Returns the previous owner if it was another
+    /// database.
     ///
     /// # Errors
-    /// [`ObjectsError::OwnerAlive`] if that database has a heartbeat of the last two minutes, or errors of the object store and the
-    /// database.
+    /// [`ObjectsError::OwnerAlive`] if that database has a heartbeat of the last two minutes, or
+    /// errors of the object store and the database.
     pub async fn take_ownership(&self, if_alive: IfAlive) -> Result<Option<String>, ObjectsError> {
         let database = self.database().await?;
         let previous = self.owner().await?.filter(|owner| *owner != database);
@@ -86,13 +91,15 @@ impl Objects {
         Ok(previous)
     }
 
-    /// Writes a heartbeat every 30 seconds while this database owns the store, forever. Run it in each process that uses the objects.
+    /// Writes a heartbeat every 30 seconds while this database owns the store, forever. Run it in
+    /// each process that uses the objects.
     pub async fn heartbeat(&self) {
         let mut ticks = tokio::time::interval(HEARTBEAT_INTERVAL);
         let mut database = None;
         loop {
             ticks.tick().await;
-            // The heartbeat continues during an outage of the database, which is when an operator tries a restore.
+            // The heartbeat continues during an outage of the database, which is when an operator
+            // tries a restore.
             if let Ok(Ok(current)) = tokio::time::timeout(self.timeout, self.database()).await {
                 database = Some(current);
             }
@@ -160,12 +167,14 @@ impl Objects {
         }
     }
 
-    /// Identifies the database. A disk snapshot and a physical copy of a PostgreSQL cluster have the same text as the original.
+    /// Identifies the database. A disk snapshot and a physical copy of a PostgreSQL cluster have
+    /// the same text as the original.
     async fn database(&self) -> Result<String, ObjectsError> {
         match self.store.backend() {
             Backend::Sqlite(sqlite) => {
                 let file = tokio::fs::metadata(sqlite.path()).await?;
-                // The number of the device can change at a restart of the machine. Some file systems do not record the creation.
+                // The number of the device can change at a restart of the machine. Some file
+                // systems do not record the creation.
                 let created = file
                     .created()
                     .ok()

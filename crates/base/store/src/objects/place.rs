@@ -20,13 +20,15 @@ pub fn directory(url: &str) -> Option<&str> {
     url.strip_prefix("file:")
 }
 
-/// Opens `file:DIRECTORY`, `s3://BUCKET/PREFIX` or `az://CONTAINER/PREFIX`, and creates a missing directory.
+/// Opens `file:DIRECTORY`, `s3://BUCKET/PREFIX` or `az://CONTAINER/PREFIX`, and creates a missing
+/// directory.
 ///
-/// While the directory, bucket or container does not exist, requests fail with an error that converts to [`ObjectsError::NoStore`].
-/// That error tells the operator to correct `setting`.
+/// While the directory, bucket or container does not exist, requests fail with an error that
+/// converts to [`ObjectsError::NoStore`]. That error tells the operator to correct `setting`.
 ///
 /// # Errors
-/// [`ObjectsError::Config`] if the URL or a setting is invalid, or if the directory cannot be created.
+/// [`ObjectsError::Config`] if the URL or a setting is invalid, or if the directory cannot be
+/// created.
 pub fn open(url: &str, settings: &[Setting], setting: &str) -> Result<Place, ObjectsError> {
     let (root, (inner, prefix)) = match directory(url) {
         Some(directory) => (format!("directory {directory}"), local(directory)?),
@@ -86,7 +88,8 @@ pub fn at((store, prefix): &Place, key: &str) -> Place {
 /// problem with one object from an outage of the whole store.
 ///
 /// # Errors
-/// [`ObjectsError::NoStore`], or [`ObjectsError::Unavailable`], also if the store rejects the credentials.
+/// [`ObjectsError::NoStore`], or [`ObjectsError::Unavailable`], also if the store rejects the
+/// credentials.
 pub async fn probe((store, prefix): &Place) -> Result<(), ObjectsError> {
     match store.get(&join(prefix, "ping")).await {
         Ok(_) | Err(object_store::Error::NotFound { .. }) => Ok(()),
@@ -177,7 +180,8 @@ fn azure(container: &str, settings: &[Setting]) -> Result<Arc<dyn ObjectStore>, 
 #[cfg(any(feature = "azure", test))]
 fn azure_setting((name, value): &Setting) -> Option<(&str, &str)> {
     match name.as_str() {
-        // The managed identity of Container Apps and App Service. `object_store` reads `IDENTITY_HEADER` itself.
+        // The managed identity of Container Apps and App Service. `object_store` reads
+        // `IDENTITY_HEADER` itself.
         "IDENTITY_ENDPOINT" => Some((name, value)),
         // AKS ends it with a slash, and `object_store` adds another.
         "AZURE_AUTHORITY_HOST" => Some((name, value.trim_end_matches('/'))),
@@ -190,8 +194,8 @@ fn azure(_container: &str, _settings: &[Setting]) -> Result<Arc<dyn ObjectStore>
     Err(invalid("this build does not include the feature `azure`"))
 }
 
-/// Rejects an `http://` endpoint unless the variable `allow` is true. `object_store` would fail each request with nothing but
-/// "builder error".
+/// Rejects an `http://` endpoint unless the variable `allow` is true. `object_store` would fail
+/// each request with nothing but "builder error".
 #[cfg(any(feature = "s3", feature = "azure"))]
 fn check_plain_http(
     endpoint: Option<&str>,
@@ -211,8 +215,8 @@ fn check_plain_http(
     Ok(())
 }
 
-/// Up to three retries within ten seconds, so that clients get an error soon; jobs have their own retries. The timeout of an
-/// attempt is 30 s, and that of a connection 5 s, as in the library.
+/// Up to three retries within ten seconds, so that clients get an error soon; jobs have their own
+/// retries. The timeout of an attempt is 30 s, and that of a connection 5 s, as in the library.
 #[cfg(any(feature = "s3", feature = "azure"))]
 fn retries() -> object_store::RetryConfig {
     object_store::RetryConfig {
@@ -228,7 +232,8 @@ fn invalid(reason: &str) -> ObjectsError {
 
 #[cfg(test)]
 mod tests {
-    /// Whether opening `url` fails with an error that names `allow`. Each of the `variables` is `NAME=VALUE`.
+    /// Whether opening `url` fails with an error that names `allow`. Each of the `variables` is
+    /// `NAME=VALUE`.
     #[cfg(any(feature = "s3", feature = "azure"))]
     fn asks_for(allow: &str, url: &str, variables: &str) -> bool {
         let pairs = variables

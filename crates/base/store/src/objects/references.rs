@@ -62,7 +62,8 @@ pub(super) async fn hold(tx: &mut Tx, owner: Uuid, keys: &[ObjectKey]) -> Result
     refer(tx, owner, keys).await
 }
 
-/// Creates or unmarks the rows of the objects. Fails if one of them is in deletion. Waits for a collector that has locked a row.
+/// Creates or unmarks the rows of the objects. Fails if one of them is in deletion. Waits for a
+/// collector that has locked a row.
 pub(super) async fn claim(tx: &mut Tx, keys: Vec<String>) -> Result<(), StoreError> {
     let wanted = keys.len() as u64;
     let claimed = match tx.kind() {
@@ -146,7 +147,8 @@ pub(super) async fn newest(store: &Store, first: Uuid) -> Result<Vec<String>, St
     }
 }
 
-/// Removes all references of `owner` and marks the objects. The collector checks for other references.
+/// Removes all references of `owner` and marks the objects. The collector checks for other
+/// references.
 pub(super) async fn release(tx: &mut Tx, owner: Uuid) -> Result<(), StoreError> {
     let keys = match tx.kind() {
         TxKind::Sqlite(tx, _) => {
@@ -187,8 +189,9 @@ pub(super) async fn mark(tx: &mut Tx, keys: Vec<String>) -> Result<(), StoreErro
     }
 }
 
-/// Locks an object that has been marked for `grace` and is not locked. An object in deletion is returned only if the deletion
-/// began `retry_after` ago. Returns `None` during a [`Pause`](super::pause::Pause).
+/// Locks an object that has been marked for `grace` and is not locked. An object in deletion is
+/// returned only if the deletion began `retry_after` ago. Returns `None` during a
+/// [`Pause`](super::pause::Pause).
 pub(super) async fn marked(
     tx: &mut Tx,
     grace: Duration,
@@ -249,8 +252,8 @@ pub(super) async fn unmark(tx: &mut Tx, key: &str) -> Result<bool, StoreError> {
     }
 }
 
-/// Begins the deletion of a locked object and returns the time. The time identifies the deletion, because another collector can
-/// begin a new one after a timeout.
+/// Begins the deletion of a locked object and returns the time. The time identifies the deletion,
+/// because another collector can begin a new one after a timeout.
 pub(super) async fn begin_delete(tx: &mut Tx, key: &str) -> Result<Timestamp, StoreError> {
     match tx.kind() {
         TxKind::Sqlite(tx, clock) => {

@@ -1,7 +1,7 @@
 //! The difference between a missing object and a missing bucket, container or directory.
 //!
-//! `object_store` reports both as `NotFound`, and silently creates a missing directory again. Callers take a missing object as final,
-//! whereas a missing store is an outage.
+//! `object_store` reports both as `NotFound`, and silently creates a missing directory again.
+//! Callers take a missing object as final, whereas a missing store is an outage.
 
 use std::fmt;
 use std::io::ErrorKind;
@@ -51,7 +51,8 @@ impl MissingRoot {
         let (Error::NotFound { source, .. } | Error::Generic { source, .. }) = &error else {
             return error;
         };
-        // The library offers the XML of the response only as text. The key follows the first code, or is percent-encoded.
+        // The library offers the XML of the response only as text. The key follows the first code,
+        // or is percent-encoded.
         match source.to_string().split_once("<Code>") {
             Some((_, code)) if code.starts_with("NoSuchBucket<") => self.error(),
             Some((_, code)) if code.starts_with("ContainerNotFound<") => self.error(),

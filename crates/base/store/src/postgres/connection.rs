@@ -1,4 +1,5 @@
-//! A connection that is lent to one caller. It adds timeouts, metrics and the rules of a pooler to its [`Wire`](super::wire::Wire).
+//! A connection that is lent to one caller. It adds timeouts, metrics and the rules of a pooler to
+//! its [`Wire`](super::wire::Wire).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -43,7 +44,8 @@ impl Connection {
             .map_err(|_| self.wire.close(PgError::timed_out()).unsent())
     }
 
-    /// Sends requests on a drained connection, and reads their responses up to the first error. They are queued by the first poll.
+    /// Sends requests on a drained connection, and reads their responses up to the first error.
+    /// They are queued by the first poll.
     pub(super) async fn exchange(
         &mut self,
         requests: &[Arc<Request>],
@@ -98,8 +100,8 @@ impl Connection {
         Ok(())
     }
 
-    /// Sends requests through a pooler, and waits for their `BEGIN`. A pooler accepts clients without having a server for them, so this
-    /// is the real wait for a connection.
+    /// Sends requests through a pooler, and waits for their `BEGIN`. A pooler accepts clients
+    /// without having a server for them, so this is the real wait for a connection.
     async fn reach_server(&mut self, requests: &[Arc<Request>]) -> Result<Response, PgError> {
         let mut cause = Cause::Other;
         let begin = async {

@@ -9,17 +9,19 @@ use crate::StoreError;
 use crate::error::LOCK_TIMED_OUT;
 use crate::observe::Fault;
 
-/// The text in the error that [`PgQuery::expect_rows`](super::PgQuery::expect_rows) raises. PostgreSQL quotes it in every language.
+/// The text in the error that [`PgQuery::expect_rows`](super::PgQuery::expect_rows) raises.
+/// PostgreSQL quotes it in every language.
 pub(super) const WRONG_ROW_COUNT: &str = "stanchion expected another number of rows than ";
 
-/// The failure of a pipeline. `?` converts it to a [`StoreError`]. If the pipeline commits, use [`StoreError::of_commit`] instead.
+/// The failure of a pipeline. `?` converts it to a [`StoreError`]. If the pipeline commits, use
+/// [`StoreError::of_commit`] instead.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{error}")]
 pub struct PgError {
     pub(super) error: StoreError,
     pub(super) cause: Cause,
-    /// A fault with the server's message. It is reported only by the conversion to a [`StoreError`], because a caller may expect it, as
-    /// for `LISTEN` on a standby.
+    /// A fault with the server's message. It is reported only by the conversion to a
+    /// [`StoreError`], because a caller may expect it, as for `LISTEN` on a standby.
     pub(super) fault: Option<Box<(Fault, String)>>,
 }
 
@@ -154,7 +156,8 @@ impl StoreError {
     }
 }
 
-/// Maps the error codes of PostgreSQL (appendix A of its manual). `note` records a fault, and returns its text.
+/// Maps the error codes of PostgreSQL (appendix A of its manual). `note` records a fault, and
+/// returns its text.
 fn by_code(
     code: &str,
     message: &str,
@@ -167,7 +170,8 @@ fn by_code(
         "55P03" => StoreError::Busy(LOCK_TIMED_OUT),
         "57014" => StoreError::StatementTimeout,
         "53100" => StoreError::Full(note(Fault::Full)),
-        // Quotas and file size limits do not have their own codes. The second routine exists since PostgreSQL 16.
+        // Quotas and file size limits do not have their own codes. The second routine exists since
+        // PostgreSQL 16.
         "XX000" if matches!(routine, Some("mdextend" | "mdzeroextend")) => {
             StoreError::Full(note(Fault::Full))
         }

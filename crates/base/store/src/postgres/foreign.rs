@@ -1,4 +1,5 @@
-//! Pipelines in a transaction from the application's own sqlx pool. sqlx cannot pipeline, so each statement costs a round trip.
+//! Pipelines in a transaction from the application's own sqlx pool. sqlx cannot pipeline, so each
+//! statement costs a round trip.
 
 use futures_util::TryStreamExt as _;
 use futures_util::future::BoxFuture;

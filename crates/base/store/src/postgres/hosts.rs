@@ -9,7 +9,8 @@ use super::wire::Wire;
 use super::{PgError, query_as};
 use crate::StoreError;
 
-/// Timeout of the first connection and of each check. It is long, because a busy server is slow to accept connections and must not count as unreachable.
+/// Timeout of the first connection and of each check. It is long, because a busy server is slow to
+/// accept connections and must not count as unreachable.
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// Oldest supported major version of PostgreSQL.
 const MIN_VERSION: i32 = 15;
@@ -39,16 +40,18 @@ impl Hosts {
         self.all[0].clone()
     }
 
-    /// Makes the first writable host the current one. It never moves to a standby, which may lack acknowledged writes.
+    /// Makes the first writable host the current one. It never moves to a standby, which may lack
+    /// acknowledged writes.
     ///
     /// # Errors
-    /// [`StoreError::Unavailable`] with the state of each host, or another error if the current one rejects the connection.
+    /// [`StoreError::Unavailable`] with the state of each host, or another error if the current one
+    /// rejects the connection.
     pub(super) async fn select(&mut self) -> Result<Selected, StoreError> {
         self.search(false).await
     }
 
-    /// Like [`Hosts::select`], for a process that starts. It has acknowledged no write, so it takes the first standby if there is no
-    /// primary.
+    /// Like [`Hosts::select`], for a process that starts. It has acknowledged no write, so it takes
+    /// the first standby if there is no primary.
     pub(super) async fn select_at_start(&mut self) -> Result<Selected, StoreError> {
         self.search(true).await
     }
@@ -90,7 +93,8 @@ impl Hosts {
     }
 }
 
-/// Describes the protection of a new connection. `pg_stat_ssl` cannot tell, because it shows the connection of a pooler.
+/// Describes the protection of a new connection. `pg_stat_ssl` cannot tell, because it shows the
+/// connection of a pooler.
 pub(super) async fn encryption(options: Options) -> String {
     let server = &options.name;
     let mode = options.config.get_ssl_mode();
@@ -108,14 +112,15 @@ pub(super) async fn encryption(options: Options) -> String {
     format!("the connection to {server} {state}")
 }
 
-/// Makes a new connection and returns whether it is read-only; `None` if the statement gets no response in time. An unsupported
-/// server is an error.
+/// Makes a new connection and returns whether it is read-only; `None` if the statement gets no
+/// response in time. An unsupported server is an error.
 async fn probe(options: &Options) -> Result<Option<bool>, StoreError> {
     let mut wire = tokio::time::timeout(TIMEOUT, Wire::connect(options, options.tls()?))
         .await
         .map_err(|_| PgError::timed_out())?
         .map_err(|error| PgError::of_driver(&error))?;
-    // A pooler can accept connections without its server. If all its connections are in use, there is no response in time.
+    // A pooler can accept connections without its server. If all its connections are in use, there
+    // is no response in time.
     let read = query_as(PROBE).unprepared().fetch_one(&mut wire);
     let Ok(row) = tokio::time::timeout(TIMEOUT, read).await else {
         return Ok(None);

@@ -1,7 +1,8 @@
 //! Opens, checks and replaces the connections of the pools.
 //!
-//! A server can disappear without closing its connections, and TCP alone would wait for about 15 minutes. So a connection is checked
-//! after a pause. The same checks replace read-only connections, which would stay on the previous primary after a switchover.
+//! A server can disappear without closing its connections, and TCP alone would wait for about 15
+//! minutes. So a connection is checked after a pause. The same checks replace read-only
+//! connections, which would stay on the previous primary after a switchover.
 
 use std::error::Error as _;
 use std::io;
@@ -29,9 +30,11 @@ const PING_AFTER: Duration = Duration::from_secs(1);
 const MAX_IDLE: Duration = Duration::from_mins(10);
 /// Lifetime of a connection, because the caches of its server process only grow.
 const LIFETIME: Duration = Duration::from_mins(30);
-/// Lifetime of a read-only connection. A command that reads a standby must not reconnect for each statement.
+/// Lifetime of a read-only connection. A command that reads a standby must not reconnect for each
+/// statement.
 const READ_ONLY_LIFETIME: Duration = Duration::from_secs(1);
-/// Time after a read-only connection during which all connections are checked before they return to the pool.
+/// Time after a read-only connection during which all connections are checked before they return to
+/// the pool.
 const CHECK_PERIOD: Duration = Duration::from_mins(1);
 /// The first and the longest pause between attempts to connect.
 const FIRST_PAUSE: Duration = Duration::from_millis(10);
@@ -56,7 +59,8 @@ struct Inner {
     sampled: AtomicU64,
     /// Result of the last check.
     server: watch::Sender<ServerState>,
-    /// Number of times that a read-only server was used. During a failover, a pool can have connections to both kinds of servers.
+    /// Number of times that a read-only server was used. During a failover, a pool can have
+    /// connections to both kinds of servers.
     read_only_uses: AtomicU64,
 }
 
@@ -70,7 +74,8 @@ pub(super) struct Managed {
     is_read_only: bool,
 }
 
-/// A connection that returns to its pool when it is dropped, but never with a due response or an open transaction.
+/// A connection that returns to its pool when it is dropped, but never with a due response or an
+/// open transaction.
 pub(super) struct Lease(Option<Object<Manager>>);
 
 impl Manager {
@@ -87,7 +92,8 @@ impl Manager {
         }))
     }
 
-    /// Creates a pool. It lends the connection that was used last, whose server process has the warmest caches.
+    /// Creates a pool. It lends the connection that was used last, whose server process has the
+    /// warmest caches.
     pub(super) fn pool(&self, size: u32) -> Connections {
         let pool = Connections::builder(self.clone())
             .max_size(size as usize)
@@ -156,7 +162,8 @@ impl Manager {
         Ok(is_read_only)
     }
 
-    /// Whether a returning connection is checked. One in each second is, because those of a busy pool are never idle.
+    /// Whether a returning connection is checked. One in each second is, because those of a busy
+    /// pool are never idle.
     fn wants_check(&self) -> bool {
         let second = self.0.clock.monotonic().as_secs();
         self.0.sampled.swap(second, Ordering::Relaxed) != second

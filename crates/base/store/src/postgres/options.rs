@@ -7,10 +7,12 @@ use super::PgError;
 use super::tls::Certificates;
 use crate::{StoreConfig, StoreError};
 
-/// Our writes wait for a lock, and then read what its holder has committed. At a stricter level they would read an older snapshot, and
-/// could oversell without an error. So we never inherit the level from the role or the database.
+/// Our writes wait for a lock, and then read what its holder has committed. At a stricter level
+/// they would read an older snapshot, and could oversell without an error. So we never inherit the
+/// level from the role or the database.
 pub(super) const BEGIN: &str = "BEGIN ISOLATION LEVEL READ COMMITTED";
-/// The same for statements without a transaction. It is the last option, so it overrides those of the operator.
+/// The same for statements without a transaction. It is the last option, so it overrides those of
+/// the operator.
 const DEFAULT_ISOLATION: &str = r" -c default_transaction_isolation=read\ committed";
 
 /// Everything that is needed to connect to one host.
@@ -27,7 +29,8 @@ pub(super) struct Options {
 }
 
 impl Options {
-    /// Reads the certificates for a new connection, so that renewed files take effect without a restart.
+    /// Reads the certificates for a new connection, so that renewed files take effect without a
+    /// restart.
     pub(super) fn tls(&self) -> Result<MakeRustlsConnect, PgError> {
         self.certificates
             .connector(self.is_verified)
@@ -51,7 +54,8 @@ impl Options {
             options.extend([" -c ", name, "=", &value]);
         }
         options.push_str(DEFAULT_ISOLATION);
-        // A pooler rejects unknown settings, and the next transaction can have another server connection.
+        // A pooler rejects unknown settings, and the next transaction can have another server
+        // connection.
         if !config.pooler {
             self.config.options(options.trim_start());
             self.keeps_statements = true;
@@ -60,8 +64,9 @@ impl Options {
     }
 }
 
-/// Returns the statements that begin a transaction. Behind a pooler, each transaction needs the settings again, and can have a
-/// server that is read-only. `SHOW` takes no snapshot, so the isolation level can still be changed afterward.
+/// Returns the statements that begin a transaction. Behind a pooler, each transaction needs the
+/// settings again, and can have a server that is read-only. `SHOW` takes no snapshot, so the
+/// isolation level can still be changed afterward.
 pub(super) fn begin(config: &StoreConfig) -> String {
     let mut sql = BEGIN.to_owned();
     if config.pooler {
@@ -85,10 +90,12 @@ fn settings(config: &StoreConfig) -> [(&'static str, String); 7] {
         ("lock_timeout", lock),
         ("idle_in_transaction_session_timeout", idle),
         ("timezone", "UTC".to_owned()),
-        // Statements take milliseconds, so that parallel workers and JIT compilation would cost more than they save.
+        // Statements take milliseconds, so that parallel workers and JIT compilation would cost
+        // more than they save.
         ("max_parallel_workers_per_gather", "0".to_owned()),
         ("jit", "off".to_owned()),
-        // Every statement has an index. A prepared one keeps its plan, which must not depend on the table being small at that time.
+        // Every statement has an index. A prepared one keeps its plan, which must not depend on the
+        // table being small at that time.
         ("enable_seqscan", "off".to_owned()),
     ]
 }

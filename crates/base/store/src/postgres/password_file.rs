@@ -3,7 +3,8 @@
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
-/// Looks for the password of a host, port, database and user, in `PGPASSFILE` and then in `~/.pgpass`.
+/// Looks for the password of a host, port, database and user, in `PGPASSFILE` and then in
+/// `~/.pgpass`.
 pub(super) fn find(login: [&str; 4]) -> Option<String> {
     let given = std::env::var_os("PGPASSFILE").map(PathBuf::from);
     let default = std::env::home_dir().map(|home| home.join(".pgpass"));
@@ -23,7 +24,8 @@ fn find_in(path: &Path, login: [&str; 4]) -> Option<String> {
         .find_map(|line| password(line, login))
 }
 
-/// Returns the password of a line that matches. A comment matches nothing, because no host starts with `#`.
+/// Returns the password of a line that matches. A comment matches nothing, because no host starts
+/// with `#`.
 fn password(line: &str, login: [&str; 4]) -> Option<String> {
     let mut wanted = login.into_iter();
     let mut field = String::new();

@@ -25,13 +25,15 @@ pub struct Slot<T = PgRow> {
     convert: fn(PgRow) -> Result<T, StoreError>,
 }
 
-/// The results of a pipeline. Its methods take only the slots of that pipeline, and fail if a row cannot be converted.
+/// The results of a pipeline. Its methods take only the slots of that pipeline, and fail if a row
+/// cannot be converted.
 #[derive(Debug, Default)]
 pub struct Responses(pub(super) Vec<Response>);
 
 /// A pool, a connection or a transaction.
 pub trait Executor: Send {
-    /// Sends a pipeline, and waits for all responses. If the future is dropped, the statements can still run.
+    /// Sends a pipeline, and waits for all responses. If the future is dropped, the statements can
+    /// still run.
     fn send(&mut self, pipeline: Pipeline) -> BoxFuture<'_, Result<Responses, PgError>>;
 }
 

@@ -18,14 +18,16 @@ use super::wire::Wire;
 use super::{Connection, Executor, PgError, Pipeline, Responses, ServerState, options};
 use crate::{Reserved, StoreConfig, StoreError};
 
-/// Time after which reserved work also waits for its other pool, because another caller may have taken the free connection.
+/// Time after which reserved work also waits for its other pool, because another caller may have
+/// taken the free connection.
 const LONG_WAIT: Duration = Duration::from_millis(100);
 /// Time for the network, in addition to the server's timeouts.
 const NETWORK: Duration = Duration::from_secs(1);
 
 pub(super) const EXHAUSTED: StoreError = StoreError::Busy("no database connection is available");
 
-/// Connections to the server. Reads can run on the pool itself, as in `query.fetch_all(postgres.pool())`.
+/// Connections to the server. Reads can run on the pool itself, as in
+/// `query.fetch_all(postgres.pool())`.
 #[derive(Clone)]
 pub struct Pool {
     shared: Arc<Shared>,
@@ -82,7 +84,8 @@ impl Pool {
         }
     }
 
-    /// Returns the pool for a single statement that writes. Convert its error with [`StoreError::of_commit`].
+    /// Returns the pool for a single statement that writes. Convert its error with
+    /// [`StoreError::of_commit`].
     ///
     /// Behind a pooler, this first waits until the pooler has assigned a server connection, which
     /// costs a round trip, and only then sends the statement. During an outage it would otherwise
@@ -134,7 +137,8 @@ impl Pool {
         self.manager().read_only_uses()
     }
 
-    /// The longest wait for a response. It exceeds the server's timeouts, so it applies only if the server is silent.
+    /// The longest wait for a response. It exceeds the server's timeouts, so it applies only if the
+    /// server is silent.
     pub(super) fn response_timeout(&self) -> Duration {
         self.shared.statement_timeout + self.shared.acquire_timeout + NETWORK
     }
@@ -156,7 +160,8 @@ impl Pool {
         })
     }
 
-    /// Takes a connection without a timeout. It is closed afterward, so that its session state cannot reach other work.
+    /// Takes a connection without a timeout. It is closed afterward, so that its session state
+    /// cannot reach other work.
     pub(crate) async fn disposable(&self) -> Result<Connection, PgError> {
         let mut connection = self.acquire().await?;
         connection.wire.retire();
@@ -164,7 +169,8 @@ impl Pool {
         Ok(connection)
     }
 
-    /// Waits for a connection, unless the server is unreachable. `reaches_server` is false for a connection to a pooler.
+    /// Waits for a connection, unless the server is unreachable. `reaches_server` is false for a
+    /// connection to a pooler.
     pub(super) async fn wait<T>(
         &self,
         connect: BoxFuture<'_, Result<T, PgError>>,
@@ -179,7 +185,8 @@ impl Pool {
         }
     }
 
-    /// Takes the own connection, or a shared one while that is busy, is being opened, or is being checked after a pause.
+    /// Takes the own connection, or a shared one while that is busy, is being opened, or is being
+    /// checked after a pause.
     async fn own_or_shared(&self) -> Result<Lease, PgError> {
         let shared = &self.shared.connections;
         let (first, second) = if has_spare(self.own()) {
@@ -202,7 +209,8 @@ impl Pool {
             }
         }
         let (lease, slower) = select_ok([from_first, self.take_from(second)]).await?;
-        // Dropping the slower attempt would close its connection. With a distant server, each caller would then open one in vain.
+        // Dropping the slower attempt would close its connection. With a distant server, each
+        // caller would then open one in vain.
         if prefers_first {
             tokio::spawn(join_all(slower));
         }

@@ -6,10 +6,12 @@ use super::request::{Kind, Request, SizeLimit};
 use super::{Decode, Executor, FromRow, Parameter, PgError, PgRow, Pipeline, Responses, Slot};
 use crate::StoreError;
 
-/// A statement with its values, whose rows are read as `T`. Run it alone, or [add](Pipeline::add) it to a pipeline.
+/// A statement with its values, whose rows are read as `T`. Run it alone, or [add](Pipeline::add)
+/// it to a pipeline.
 ///
-/// Its columns must have built-in types or domains of them. Cast an array of a domain, as in `array_agg(sku)::text[]`, because the driver
-/// would look that type up in the middle of a pipeline.
+/// Its columns must have built-in types or domains of them. Cast an array of a domain, as in
+/// `array_agg(sku)::text[]`, because the driver would look that type up in the middle of a
+/// pipeline.
 #[derive(Debug)]
 #[must_use]
 pub struct PgQuery<T = PgRow> {
@@ -17,7 +19,8 @@ pub struct PgQuery<T = PgRow> {
     pub(super) convert: fn(PgRow) -> Result<T, StoreError>,
 }
 
-/// Starts a statement. Values from outside belong into [parameters](PgQuery::bind), never into `sql`.
+/// Starts a statement. Values from outside belong into [parameters](PgQuery::bind), never into
+/// `sql`.
 pub fn query(sql: impl Into<Cow<'static, str>>) -> PgQuery {
     PgQuery {
         request: Box::new(Request::new(Kind::Prepared, sql)),
@@ -79,8 +82,9 @@ impl<T> PgQuery<T> {
     /// many rows. For a statement that starts with `SELECT`, it checks the number of rows found
     /// instead, and the rows are not returned.
     ///
-    /// The server does the check, because the `COMMIT` of the same pipeline has run by the time that we see a count. The statement must
-    /// have no `RETURNING`, and all its values must be bound before this call.
+    /// The server does the check, because the `COMMIT` of the same pipeline has run by the time
+    /// that we see a count. The statement must have no `RETURNING`, and all its values must be
+    /// bound before this call.
     pub fn expect_rows(self, rows: usize, error: fn() -> StoreError) -> Self {
         let mut query = self.bind(i64::try_from(rows).unwrap_or(i64::MAX));
         let request = &mut query.request;

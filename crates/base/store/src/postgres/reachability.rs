@@ -1,4 +1,5 @@
-//! Detection of an unreachable server. The pool alone retries refused connections until its timeout, and does not return the reason.
+//! Detection of an unreachable server. The pool alone retries refused connections until its
+//! timeout, and does not return the reason.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,9 +17,11 @@ use crate::{StoreError, observe};
 
 /// Interval of the checks.
 const INTERVAL: Duration = Duration::from_secs(5);
-/// Shortest pause between two checks. A busy pool requests checks continuously, and each one opens a connection.
+/// Shortest pause between two checks. A busy pool requests checks continuously, and each one opens
+/// a connection.
 const PAUSE: Duration = Duration::from_millis(500);
-/// Time in which a caller can get a free connection of an unreachable server. Afterwards it requests a check.
+/// Time in which a caller can get a free connection of an unreachable server. Afterwards it
+/// requests a check.
 const PROBE_DELAY: Duration = Duration::from_millis(50);
 
 /// A process can have several pools for one database.
@@ -36,7 +39,8 @@ pub(super) struct Reachability {
 }
 
 impl Reachability {
-    /// Starts regular checks of a reachable server. Each check makes a new connection. `moved` gets each new primary.
+    /// Starts regular checks of a reachable server. Each check makes a new connection. `moved` gets
+    /// each new primary.
     pub(super) fn watch(
         hosts: Hosts,
         breaker: Breaker,
@@ -54,11 +58,12 @@ impl Reachability {
         }
     }
 
-    /// Waits for a connection, but only while the server is reachable and the circuit breaker permits it.
+    /// Waits for a connection, but only while the server is reachable and the circuit breaker
+    /// permits it.
     ///
-    /// The breaker judges this wait and not the statements, so that it never interrupts a transaction. Statements that hang keep their
-    /// connections, and the waits of later callers then open the breaker.
-    /// A success counts only if it `reaches_server`.
+    /// The breaker judges this wait and not the statements, so that it never interrupts a
+    /// transaction. Statements that hang keep their connections, and the waits of later callers
+    /// then open the breaker. A success counts only if it `reaches_server`.
     pub(super) async fn or_unreachable<T>(
         &self,
         connect: impl Future<Output = Result<T, PgError>>,

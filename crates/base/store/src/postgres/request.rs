@@ -117,7 +117,8 @@ impl Request {
         };
         match self.signature.expected_rows {
             None => Cow::Borrowed(sql),
-            // Plain SQL has no `RAISE`. A failing cast serves as well as a function, and needs neither a migration nor a grant.
+            // Plain SQL has no `RAISE`. A failing cast serves as well as a function, and needs
+            // neither a migration nor a grant.
             Some(expected) => Cow::Owned(format!(
                 "WITH changed AS (\n{sql}\n{returning})\n\
                  SELECT ('{WRONG_ROW_COUNT}' || count(*))::integer FROM changed HAVING count(*) <> ${expected}"

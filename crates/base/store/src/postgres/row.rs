@@ -26,7 +26,8 @@ impl PgRow {
     /// Reads a column by its name, or by its position from 0.
     ///
     /// # Errors
-    /// [`StoreError::Corrupt`] if the value does not fit `T`, [`StoreError::Database`] if there is no such column.
+    /// [`StoreError::Corrupt`] if the value does not fit `T`, [`StoreError::Database`] if there is
+    /// no such column.
     pub fn try_get<'a, T: Decode<'a>, C: ColumnIndex + Copy>(
         &'a self,
         column: C,

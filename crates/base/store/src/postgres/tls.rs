@@ -13,7 +13,8 @@ use tokio_postgres_rustls::MakeRustlsConnect;
 
 use crate::StoreError;
 
-/// Files with the certificate authorities of the operating system: Debian and Alpine, Red Hat, SUSE, macOS.
+/// Files with the certificate authorities of the operating system: Debian and Alpine, Red Hat,
+/// SUSE, macOS.
 const SYSTEM_ROOTS: [&str; 4] = [
     "/etc/ssl/certs/ca-certificates.crt",
     "/etc/pki/tls/certs/ca-bundle.crt",
@@ -21,7 +22,8 @@ const SYSTEM_ROOTS: [&str; 4] = [
     "/etc/ssl/cert.pem",
 ];
 
-/// The values of `sslrootcert`, `sslcert` and `sslkey`. Each is the path of a PEM file, or the content of one.
+/// The values of `sslrootcert`, `sslcert` and `sslkey`. Each is the path of a PEM file, or the
+/// content of one.
 #[derive(Clone, Default)]
 pub(super) struct Certificates {
     pub(super) root: Option<String>,
@@ -30,7 +32,8 @@ pub(super) struct Certificates {
 }
 
 impl Certificates {
-    /// Reads the files. With `verify`, the server needs a certificate for its name, from `root` or from a public authority.
+    /// Reads the files. With `verify`, the server needs a certificate for its name, from `root` or
+    /// from a public authority.
     pub(super) fn connector(&self, verify: bool) -> Result<MakeRustlsConnect, StoreError> {
         let provider = crypto::ring::default_provider();
         let unverified = Unverified(provider.signature_verification_algorithms);

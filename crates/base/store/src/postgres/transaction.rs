@@ -11,10 +11,12 @@ use crate::{StoreError, observe};
 
 const LONG_WORK: &str = include_str!("long_work.sql");
 
-/// An open transaction that someone else commits: a [`PgTransaction`], or one from the application's own sqlx pool.
+/// An open transaction that someone else commits: a [`PgTransaction`], or one from the
+/// application's own sqlx pool.
 pub trait InTransaction: Executor {
-    /// Adds statements whose results are not needed. They are sent ahead of the next pipeline, which is usually the commit, and their
-    /// errors are then reported for that pipeline. A transaction of sqlx runs them at once.
+    /// Adds statements whose results are not needed. They are sent ahead of the next pipeline,
+    /// which is usually the commit, and their errors are then reported for that pipeline. A
+    /// transaction of sqlx runs them at once.
     fn defer(&mut self, pipeline: Pipeline) -> BoxFuture<'_, Result<(), PgError>>;
 
     /// Creates a savepoint, so that the following statements can be rolled back without the rest of
@@ -27,7 +29,8 @@ pub trait Savepoint: Send {
     /// The transaction, for the statements of this part.
     fn transaction(&mut self) -> &mut dyn InTransaction;
 
-    /// Keeps the changes. A deferred statement that fails after this call fails the whole transaction.
+    /// Keeps the changes. A deferred statement that fails after this call fails the whole
+    /// transaction.
     fn release<'a>(self: Box<Self>) -> BoxFuture<'a, Result<(), PgError>>
     where
         Self: 'a;
@@ -68,11 +71,12 @@ impl PgTransaction {
         script(LONG_WORK).execute(self).await.map(drop)
     }
 
-    /// Sends the deferred statements and `COMMIT` in one pipeline. If the future is dropped, the transaction can still commit.
+    /// Sends the deferred statements and `COMMIT` in one pipeline. If the future is dropped, the
+    /// transaction can still commit.
     ///
     /// # Errors
-    /// [`StoreError::CommitUnknown`] if the connection was lost or the server did not respond. Otherwise the first error of the
-    /// transaction, and nothing is stored.
+    /// [`StoreError::CommitUnknown`] if the connection was lost or the server did not respond.
+    /// Otherwise the first error of the transaction, and nothing is stored.
     pub async fn commit(self) -> Result<(), StoreError> {
         self.commit_with(Pipeline::new()).await.map(drop)
     }
@@ -82,7 +86,8 @@ impl PgTransaction {
         Box::pin(self.begin()).await?;
         pipeline.0.push(Request::new(Kind::Commit, "COMMIT").into());
         let responses = self.send(pipeline).await;
-        // The server reports an error before it releases the locks, so a retry could find its own rows locked.
+        // The server reports an error before it releases the locks, so a retry could find its own
+        // rows locked.
         let _lost_connection = self.connection.drain().await;
         let responses = responses.map_err(StoreError::of_commit)?;
         observe::committed();
@@ -125,7 +130,8 @@ impl Executor for PgTransaction {
                 self.begin().await?;
             }
             self.connection.drain().await?;
-            // Nothing waits from here until they are queued, so a dropped future cannot lose the deferred statements.
+            // Nothing waits from here until they are queued, so a dropped future cannot lose the
+            // deferred statements.
             let mut requests = std::mem::take(&mut self.deferred);
             if !std::mem::replace(&mut self.has_begun, true) {
                 requests.push(self.connection.pool.begin_request());

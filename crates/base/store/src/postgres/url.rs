@@ -1,4 +1,5 @@
-//! Database URLs with the meaning of libpq. The driver alone knows neither the `PG*` variables nor certificates.
+//! Database URLs with the meaning of libpq. The driver alone knows neither the `PG*` variables nor
+//! certificates.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -103,7 +104,8 @@ fn parameters(url: &str) -> Result<Parameters, StoreError> {
     Ok(pairs.into_iter().map(owned).collect())
 }
 
-/// Returns the options for one host. A parameter that is missing or empty comes from the environment.
+/// Returns the options for one host. A parameter that is missing or empty comes from the
+/// environment.
 fn options(parameters: &Parameters) -> Result<Options, StoreError> {
     let in_url = |name: &str| {
         let value = percent_decode_str(parameters.get(name)?).decode_utf8_lossy();
@@ -164,7 +166,8 @@ fn options(parameters: &Parameters) -> Result<Options, StoreError> {
         config.options(settings.join(" "));
     }
 
-    // An empty mode or root is probably an unset variable in a template, so it must not turn verification off.
+    // An empty mode or root is probably an unset variable in a template, so it must not turn
+    // verification off.
     let mode = in_url("sslmode").or_else(|| in_environment("PGSSLMODE"));
     let named_root = in_url("sslrootcert").or_else(|| in_environment("PGSSLROOTCERT"));
     let (mode, is_verified) = protection(mode.as_deref(), named_root.as_deref())?;
@@ -201,7 +204,8 @@ fn default_host(port: u16, has_address: bool) -> String {
         .to_owned()
 }
 
-/// Returns the driver's mode and whether the server is verified, unless libpq would protect the connection better.
+/// Returns the driver's mode and whether the server is verified, unless libpq would protect the
+/// connection better.
 fn protection(mode: Option<&str>, root: Option<&str>) -> Result<(SslMode, bool), StoreError> {
     match (mode.map(str::to_lowercase).as_deref(), root) {
         (Some("verify-full"), _) | (None, Some("system")) => Ok((SslMode::Require, true)),

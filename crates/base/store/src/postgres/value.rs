@@ -11,8 +11,8 @@ pub(super) type BoxError = Box<dyn Error + Send + Sync>;
 
 /// A value that a statement can take: an [`Element`], or a list of them as an array.
 ///
-/// Each parameter declares its type. PostgreSQL would otherwise infer one of our domains, which the driver has to look up in the middle
-/// of a pipeline.
+/// Each parameter declares its type. PostgreSQL would otherwise infer one of our domains, which the
+/// driver has to look up in the middle of a pipeline.
 pub trait Parameter: ToSql {
     #[doc(hidden)]
     const TYPE: Type;
@@ -140,9 +140,11 @@ const EPOCH_US: i64 = 946_684_800_000_000;
 const FIRST_US: i64 = -62_135_596_800_000_000;
 const LAST_US: i64 = 253_402_214_400_000_000;
 
-/// A `timestamptz` of a stored row. `infinity` and other times outside of the years 1 to 9999 are read as the nearest valid day.
+/// A `timestamptz` of a stored row. `infinity` and other times outside of the years 1 to 9999 are
+/// read as the nearest valid day.
 ///
-/// An operator may well set an expiry to `infinity`. The types of the crate `time` would then fail every query that returns the row.
+/// An operator may well set an expiry to `infinity`. The types of the crate `time` would then fail
+/// every query that returns the row.
 #[derive(Clone, Copy, Debug)]
 pub struct StoredTime(Timestamp);
 

@@ -1,17 +1,22 @@
 //! One socket to PostgreSQL, and the responses that are still due on it.
 //!
-//! Pipelining can commit half a write. Take the pipeline `UPDATE`, `INSERT`, `COMMIT`. If the `INSERT` first had to wait for its
-//! preparation, or could not be encoded, the `COMMIT` would overtake it. If it failed, the `COMMIT` would roll back, and the driver would
-//! report that as a success. So:
+//! Pipelining can commit half a write. Take the pipeline `UPDATE`, `INSERT`, `COMMIT`. If the
+//! `INSERT` first had to wait for its preparation, or could not be encoded, the `COMMIT` would
+//! overtake it. If it failed, the `COMMIT` would roll back, and the driver would report that as a
+//! success. So:
 //!
-//! * The driver has no task of its own, and writes only while we wait for a response. By then the whole pipeline is in its queue.
-//! * No statement waits for its preparation. The first call sends the text with the values, and prepares it for later calls.
-//! * We follow the state of the transaction, and each response after a failure repeats the first error.
-//! * Due responses belong to the wire and not to a caller's future, so they are still read if that future is dropped.
+//! * The driver has no task of its own, and writes only while we wait for a response. By then the
+//!   whole pipeline is in its queue.
+//! * No statement waits for its preparation. The first call sends the text with the values, and
+//!   prepares it for later calls.
+//! * We follow the state of the transaction, and each response after a failure repeats the first
+//!   error.
+//! * Due responses belong to the wire and not to a caller's future, so they are still read if that
+//!   future is dropped.
 //!
-//! The order of a pipeline rests on a detail that tokio-postgres does not promise: a call queues its
-//! messages when it is first polled. `Cargo.toml` therefore pins the driver's version. Before you
-//! raise it, run `tests/it/postgres_pipelines.rs`. If the driver queues a statement later,
+//! The order of a pipeline rests on a detail that tokio-postgres does not promise: a call queues
+//! its messages when it is first polled. `Cargo.toml` therefore pins the driver's version. Before
+//! you raise it, run `tests/it/postgres_pipelines.rs`. If the driver queues a statement later,
 //! `a_cold_connection_needs_no_further_round_trip` fails.
 
 use std::collections::VecDeque;
@@ -46,8 +51,8 @@ pub(crate) struct Wire {
     driver: Driver,
     due: VecDeque<Due>,
     transaction: TransactionState,
-    /// `None` stands for a statement whose preparation is due. No statement is removed, because the driver would then close it at a time
-    /// of its own choice, which is unsafe behind a pooler.
+    /// `None` stands for a statement whose preparation is due. No statement is removed, because the
+    /// driver would then close it at a time of its own choice, which is unsafe behind a pooler.
     prepared: HashMap<Signature, Option<Statement>>,
     keeps_statements: bool,
     is_retired: bool,
@@ -110,7 +115,8 @@ impl Wire {
         })
     }
 
-    /// Queues all requests or none. They are sent with the next wait for a response. No earlier response may be due.
+    /// Queues all requests or none. They are sent with the next wait for a response. No earlier
+    /// response may be due.
     pub(super) fn enqueue(&mut self, requests: &[Arc<Request>]) -> Result<(), PgError> {
         if let Err(reason) = &self.driver.messages {
             return Err(reason.clone().unsent());
@@ -149,7 +155,8 @@ impl Wire {
         Ok(())
     }
 
-    /// The first poll puts the messages into the driver's queue. It can finish only if they are invalid.
+    /// The first poll puts the messages into the driver's queue. It can finish only if they are
+    /// invalid.
     fn start(&mut self, mut due: Due) -> Result<(), StoreError> {
         if let Poll::Ready(Err(error)) = due.poll(&mut Context::from_waker(Waker::noop())) {
             return Err(StoreError::Database(error.to_string()));
@@ -163,7 +170,8 @@ impl Wire {
         let response = self.receive_one().await;
         if response.is_ok() && self.due.front().is_some_and(|due| due.is_preparation) {
             let prepared = self.receive_one().await;
-            // Outside of a transaction, the statement has committed and must not be reported as failed.
+            // Outside of a transaction, the statement has committed and must not be reported as
+            // failed.
             if self.is_in_transaction() {
                 prepared?;
             }
@@ -219,7 +227,8 @@ impl Wire {
             // The statements behind it may run without a transaction.
             failure.cause = Cause::Lost;
         }
-        // The driver returns an error before the end of its response, and a pooler must get nothing until a transaction has ended.
+        // The driver returns an error before the end of its response, and a pooler must get nothing
+        // until a transaction has ended.
         if failure.cause == Cause::Lost || matches!(request.kind, Kind::Commit | Kind::Rollback) {
             self.close(failure.clone());
         }
@@ -234,7 +243,8 @@ impl Wire {
         failure
     }
 
-    /// Reads the responses for which nobody waits any longer. An error among them still fails its transaction.
+    /// Reads the responses for which nobody waits any longer. An error among them still fails its
+    /// transaction.
     pub(super) async fn drain(&mut self) {
         while !self.due.is_empty() {
             let _abandoned = self.receive_one().await;
@@ -276,7 +286,8 @@ impl Wire {
         self.is_retired = true;
     }
 
-    /// Whether it may serve another caller. This notices if the server has closed an idle connection.
+    /// Whether it may serve another caller. This notices if the server has closed an idle
+    /// connection.
     pub(super) fn is_reusable(&mut self) -> bool {
         if self.due.is_empty() {
             self.driver.poll(&mut Context::from_waker(Waker::noop()));
@@ -298,7 +309,8 @@ impl Wire {
         self.driver.has_warned
     }
 
-    /// Prepares a statement, and then runs it under its name. It is closed when its rows are dropped.
+    /// Prepares a statement, and then runs it under its name. It is closed when its rows are
+    /// dropped.
     pub(super) async fn run_named(&mut self, request: Arc<Request>) -> Result<Response, PgError> {
         let client = Arc::clone(&self.client);
         let named = Arc::clone(&request);

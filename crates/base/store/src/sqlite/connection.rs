@@ -17,24 +17,26 @@ pub(super) enum Role {
     Writer,
 }
 
-/// Page cache of a reader in KiB. It is small, because readers also use the page cache of the system.
+/// Page cache of a reader in KiB. It is small, because readers also use the page cache of the
+/// system.
 const READER_CACHE_KIB: i32 = 4 * 1024;
 const WRITER_CACHE_KIB: i32 = 64 * 1024;
-/// Size of the log, in pages of 4 KiB, at which it is copied to the file. With a larger log, pages that change often are copied less
-/// often.
+/// Size of the log, in pages of 4 KiB, at which it is copied to the file. With a larger log, pages
+/// that change often are copied less often.
 const CHECKPOINT_PAGES: i64 = 8_192;
-/// Size to which a larger log is truncated once it has been copied. It is twice the usual size, because overwriting a file is faster than
-/// extending it.
+/// Size to which a larger log is truncated once it has been copied. It is twice the usual size,
+/// because overwriting a file is faster than extending it.
 const KEPT_LOG_BYTES: i64 = 2 * CHECKPOINT_PAGES * 4_096;
-/// Interval at which a waiting writer tries to get the lock. It is short, so that other writes succeed between two batches of an
-/// import.
+/// Interval at which a waiting writer tries to get the lock. It is short, so that other writes
+/// succeed between two batches of an import.
 pub(super) const LOCK_POLL: Duration = Duration::from_millis(1);
 /// Number of steps of the SQLite virtual machine between two checks of the deadline, about 100 µs.
 const STEPS_PER_CHECK: i32 = 20_000;
 /// Number of prepared statements in the cache of a connection.
 const STATEMENT_CACHE: usize = 128;
 
-/// Opens a connection with settings for durability and limits. `name` is a path or a [`Source::name`](super::content::Source::name).
+/// Opens a connection with settings for durability and limits. `name` is a path or a
+/// [`Source::name`](super::content::Source::name).
 pub(super) fn open(
     name: &Path,
     config: &StoreConfig,
@@ -46,7 +48,8 @@ pub(super) fn open(
     flags.set(OpenFlags::SQLITE_OPEN_CREATE, config.create);
     let connection = Connection::open_with_flags(name, flags)?;
     connection.busy_handler(Some(poll_again))?;
-    // With WAL, readers and the writer do not block each other. With FULL, a commit survives a power failure.
+    // With WAL, readers and the writer do not block each other. With FULL, a commit survives a
+    // power failure.
     connection.pragma_update(None, "journal_mode", "WAL")?;
     connection.pragma_update(None, "synchronous", "FULL")?;
     connection.pragma_update(None, "foreign_keys", true)?;
@@ -86,7 +89,8 @@ fn bound_size(connection: &Connection, max_bytes: u64) -> Result<(), StoreError>
 }
 
 thread_local! {
-    /// Number of attempts to get a lock on this thread. It is thread-local, because the handler of SQLite has no state.
+    /// Number of attempts to get a lock on this thread. It is thread-local, because the handler of
+    /// SQLite has no state.
     static LOCK_POLLS: Cell<i32> = const { Cell::new(5_000) };
 }
 
@@ -96,8 +100,8 @@ pub(super) fn wait_for_locks_up_to(deadline: Duration) {
     LOCK_POLLS.set(i32::try_from(polls).unwrap_or(i32::MAX));
 }
 
-/// Waits before the next attempt to get a lock. The handler of SQLite waits up to 100 ms, so that a busy import would nearly always
-/// get the lock first.
+/// Waits before the next attempt to get a lock. The handler of SQLite waits up to 100 ms, so that a
+/// busy import would nearly always get the lock first.
 #[expect(
     clippy::disallowed_methods,
     reason = "SQLite calls this handler on a thread that may block"

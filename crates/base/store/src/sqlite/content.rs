@@ -61,8 +61,9 @@ fn has_own_tables(path: &Path) -> Result<Option<bool>, StoreError> {
         let path = path.display();
         return Err(StoreError::Config(format!("{path} is not a regular file")));
     }
-    // SQLite opens an immutable file without locks and without its log. If there is a log, the file alone can be incomplete, because
-    // another process copies the log into it or was killed meanwhile.
+    // SQLite opens an immutable file without locks and without its log. If there is a log, the file
+    // alone can be incomplete, because another process copies the log into it or was killed
+    // meanwhile.
     let has_log = log_of(&path).metadata().is_ok_and(|log| log.len() > 0);
     read(&uri(&path, if has_log { "" } else { "?immutable=1" }))
 }
@@ -78,8 +79,9 @@ fn read(uri: &str) -> Result<Option<bool>, StoreError> {
 
 /// One of our databases, as SQLite can open it.
 ///
-/// SQLite creates a log before it reads a file. If the directory is read-only, it can read a file without a log only if the name states that
-/// the file does not change. It then uses no locks, so that [`Source::check`] must follow each read.
+/// SQLite creates a log before it reads a file. If the directory is read-only, it can read a file
+/// without a log only if the name states that the file does not change. It then uses no locks, so
+/// that [`Source::check`] must follow each read.
 #[derive(Debug)]
 pub(super) struct Source {
     /// Path or URI for SQLite.
@@ -115,7 +117,8 @@ impl Source {
         })
     }
 
-    /// Checks that no other process has used the file during a read without locks. The read can have returned a mixture of two states.
+    /// Checks that no other process has used the file during a read without locks. The read can
+    /// have returned a mixture of two states.
     pub(super) fn check(&self) -> Result<(), StoreError> {
         match &self.unlocked {
             Some((file, before)) if log_of(file).exists() || state(file)? != *before => {

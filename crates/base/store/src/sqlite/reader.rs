@@ -26,8 +26,8 @@ pub(super) struct Readers {
 }
 
 impl Readers {
-    /// Starts a thread for each connection. The threads end when this value is closed or dropped. Each thread has a permit of
-    /// `in_use` while its connection is open.
+    /// Starts a thread for each connection. The threads end when this value is closed or dropped.
+    /// Each thread has a permit of `in_use` while its connection is open.
     pub(super) fn start(
         connections: Vec<Connection>,
         config: &StoreConfig,
@@ -126,7 +126,8 @@ impl Reader {
     }
 }
 
-/// Runs all statements of a read in one transaction, so that they see the same state of the database.
+/// Runs all statements of a read in one transaction, so that they see the same state of the
+/// database.
 fn in_one_snapshot<T, E, F>(connection: &Connection, read: F) -> Result<T, E>
 where
     E: From<StoreError>,

@@ -12,9 +12,11 @@ enum Step {
     Commit(oneshot::Sender<Result<(), StoreError>>),
 }
 
-/// A SQLite transaction. Its steps run on the writer thread, which runs no other writes until the transaction ends.
+/// A SQLite transaction. Its steps run on the writer thread, which runs no other writes until the
+/// transaction ends.
 ///
-/// It is rolled back if it is dropped without [`SqliteTx::commit`], or idle for longer than `idle_transaction_timeout`.
+/// It is rolled back if it is dropped without [`SqliteTx::commit`], or idle for longer than
+/// `idle_transaction_timeout`.
 #[derive(Debug)]
 pub struct SqliteTx {
     steps: mpsc::Sender<Step>,
@@ -42,7 +44,8 @@ impl SqliteTx {
     /// Commits the transaction to disk.
     ///
     /// # Errors
-    /// [`StoreError::CommitUnknown`] if the disk failed during the commit. After any other error nothing is stored.
+    /// [`StoreError::CommitUnknown`] if the disk failed during the commit. After any other error
+    /// nothing is stored.
     pub async fn commit(self) -> Result<(), StoreError> {
         let (response, answered) = oneshot::channel();
         self.steps

@@ -164,7 +164,8 @@ impl Thread {
         self.closing.push(closing);
     }
 
-    /// Runs up to [`MAX_GROUP`] waiting writes in one transaction. Returns the next entry of the queue if it is not part of the group.
+    /// Runs up to [`MAX_GROUP`] waiting writes in one transaction. Returns the next entry of the
+    /// queue if it is not part of the group.
     fn run_group(&mut self, first: Box<dyn Write>) -> Option<Job> {
         if let Err(error) = self.connection.execute_batch("BEGIN IMMEDIATE") {
             self.fail_all(first, &error);
@@ -172,7 +173,8 @@ impl Thread {
         }
         let mut next = Some(Job::Grouped(first));
         let mut applied: Vec<Box<dyn Write>> = Vec::new();
-        // A write can fail because of an earlier one in the group. Its caller gets the error after the commit, and can read the cause.
+        // A write can fail because of an earlier one in the group. Its caller gets the error after
+        // the commit, and can read the cause.
         let mut failed: Vec<Box<dyn Write>> = Vec::new();
         while let Some(Job::Grouped(mut write)) = next {
             if self.apply(&mut *write) {

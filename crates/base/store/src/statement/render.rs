@@ -192,7 +192,8 @@ fn parameter_name(token: &str) -> Option<&str> {
         .filter(|name| name.starts_with(char::is_alphabetic))
 }
 
-/// Splits a text into literals, comments, parameters, words and other characters. The name of a schema or table includes its dot.
+/// Splits a text into literals, comments, parameters, words and other characters. The name of a
+/// schema or table includes its dot.
 fn tokens(mut rest: &str) -> impl Iterator<Item = &str> {
     std::iter::from_fn(move || {
         let first = rest.chars().next()?;

@@ -60,7 +60,8 @@ pub(crate) async fn postgres() -> (Store, Guard) {
     (guard.open_again().await, guard)
 }
 
-/// Like [`postgres`], but with its own server, because transactions of other tests affect snapshots.
+/// Like [`postgres`], but with its own server, because transactions of other tests affect
+/// snapshots.
 pub(crate) async fn postgres_alone() -> (Store, Guard) {
     let guard = Guard::Server(Postgres::start(PostgresOptions::default()).await);
     (migrated(guard.url()).await, guard)

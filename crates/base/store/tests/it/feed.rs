@@ -200,8 +200,9 @@ async fn a_long_backlog_is_delivered_completely_and_in_order(Subject { store, ..
 
 /// Opens the database with the shortest retention.
 ///
-/// A consumer cannot know what a transaction wrote that was open at its last poll and is older than a pruned entry, so it reports
-/// missed changes. Without a retention, any transaction of another test on the same server can be such a transaction.
+/// A consumer cannot know what a transaction wrote that was open at its last poll and is older than
+/// a pruned entry, so it reports missed changes. Without a retention, any transaction of another
+/// test on the same server can be such a transaction.
 pub(crate) async fn without_retention(guard: &Guard) -> Store {
     let is_shared = matches!(guard, Guard::Database(_));
     assert!(!is_shared, "use `postgres_alone` for a test that prunes");

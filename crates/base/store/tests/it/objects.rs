@@ -235,7 +235,8 @@ async fn a_failed_deletion_does_not_delay_others(Subject { store, .. }: Subject)
     assert_missing(&objects, &key("other")).await;
 }
 
-/// Several owners write, use and release the same objects, while a collector without grace period runs.
+/// Several owners write, use and release the same objects, while a collector without grace period
+/// runs.
 async fn referenced_objects_are_never_collected(Subject { store, .. }: Subject) {
     let directory = TempDir::new().unwrap();
     let objects = open(&store, &directory);

@@ -333,7 +333,8 @@ async fn the_futures_of_statements_are_small() {
         size_of_val(&postgres.timed("test", large())),
         size_of_val(&postgres.timed_commit("test", large())),
     ];
-    // Each caller contains its future several times in a debug build, and the stack of a thread has 2 MB.
+    // Each caller contains its future several times in a debug build, and the stack of a thread has
+    // 2 MB.
     assert!(sizes.iter().all(|size| *size < 4_096), "{sizes:?}");
 }
 

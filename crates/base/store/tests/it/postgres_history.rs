@@ -145,7 +145,8 @@ async fn transaction_ids_that_postgres_uses_again_after_a_crash_hide_no_change()
     let store = migrated(&server.url()).await;
     commit(&store, vec![change("before", 1)]).await;
     let mut tail = store.tail("test", Start::Now).await.unwrap();
-    // PostgreSQL forgets the ids only if it has not written its log since the rollbacks, and no setting rules that out.
+    // PostgreSQL forgets the ids only if it has not written its log since the rollbacks, and no
+    // setting rules that out.
     for crash in 1..=5 {
         for _ in 0..20 {
             let mut tx = store.begin().await.unwrap();

@@ -79,7 +79,8 @@ async fn a_migration_that_waits_for_a_lock_lets_writes_pass_and_finishes_later()
     let migration = start(&store, &[TABLES, COLUMNS]);
     wait_for_waiters(&store, "relation", 1).await;
     script(SALE).execute(backend(&store).pool()).await.unwrap();
-    // A deadlock: the next attempt holds `orders` and waits for `stock`, and this session does the opposite.
+    // A deadlock: the next attempt holds `orders` and waits for `stock`, and this session does the
+    // opposite.
     wait_for_waiters(&store, "relation", 1).await;
     report.execute(SALE).await.unwrap();
     assert!(!migration.is_finished());
@@ -123,7 +124,8 @@ async fn an_interrupted_index_is_rebuilt_once_by_competing_processes() {
     wait_for_waiters(&store, "virtualxid", 1).await;
     let second = start(&store, &[TABLES, INDEX]);
     wait_for_waiters(&store, "advisory", 1).await;
-    // A second process that never let go would now have passed its deadlock check, and make the first one the victim.
+    // A second process that never let go would now have passed its deadlock check, and make the
+    // first one the victim.
     hold(
         "longer than `deadlock_timeout`",
         Duration::from_millis(1_100),

@@ -1,5 +1,5 @@
-//! Faults in the middle of a pipeline. After each one, the write is whole or absent, its caller was told the truth, and the next user of
-//! the connection gets only its own responses.
+//! Faults in the middle of a pipeline. After each one, the write is whole or absent, its caller was
+//! told the truth, and the next user of the connection gets only its own responses.
 
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
@@ -68,7 +68,8 @@ impl Call {
     }
 }
 
-/// A pool with a single free connection, so that each call inherits whatever the previous one has left behind.
+/// A pool with a single free connection, so that each call inherits whatever the previous one has
+/// left behind.
 struct Fixture {
     postgres: Postgres,
     _other_connection: Connection,
@@ -167,7 +168,8 @@ impl Fixture {
         .unwrap();
     }
 
-    /// Compares the table with what the callers were told. Returns whether each write with an unknown outcome is stored.
+    /// Compares the table with what the callers were told. Returns whether each write with an
+    /// unknown outcome is stored.
     async fn check_table(&self) -> Vec<bool> {
         let mut tx = self.neighbor.begin().await.unwrap();
         // The lock waits for abandoned transactions.
@@ -247,7 +249,8 @@ impl Fixture {
                 paused.cut();
                 match running.await {
                     Ok(()) => {
-                        // The call did not need its last message, so the next one may be the first to notice the cut.
+                        // The call did not need its last message, so the next one may be the first
+                        // to notice the cut.
                         let _maybe_lost = read_twice(&self.postgres, call).await;
                         Some(true)
                     }

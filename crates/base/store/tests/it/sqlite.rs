@@ -327,7 +327,8 @@ async fn a_file_opens_after_a_crash_during_a_checkpoint() {
         let copy = format!("{}{suffix}", copy.display());
         std::fs::copy(format!("{path}{suffix}"), copy).unwrap();
     }
-    // The first page contains the number of pages. It is already in the file, and the new pages are only in the log.
+    // The first page contains the number of pages. It is already in the file, and the new pages are
+    // only in the log.
     let first_page = std::fs::OpenOptions::new().write(true).open(&copy).unwrap();
     first_page
         .write_all_at(&10_000_u32.to_be_bytes(), 28)

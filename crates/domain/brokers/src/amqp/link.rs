@@ -1,4 +1,5 @@
-//! A connection with one channel. It never reconnects, so a delivery tag cannot reach another channel.
+//! A connection with one channel. It never reconnects, so a delivery tag cannot reach another
+//! channel.
 
 use std::error::Error;
 use std::io;
@@ -42,7 +43,8 @@ impl Link {
         };
         let connect = async {
             let (relay, socket) = dial(host, *port, tls).await?;
-            // lapin accepts only the type `TcpStream`, but it just reads and writes, which works with any socket.
+            // lapin accepts only the type `TcpStream`, but it just reads and writes, which works
+            // with any socket.
             let socket = std::net::TcpStream::from(socket);
             let connect = async move |_, _| {
                 let socket = TcpStream::from_std(socket.try_clone()?)?;

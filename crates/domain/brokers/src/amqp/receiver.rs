@@ -19,8 +19,9 @@ use crate::{BrokerError, MAX_BATCH, Message, Receiver, Settings};
 const WAIT: Duration = Duration::from_secs(4);
 /// Two batches, so that the next one arrives during a commit.
 const PREFETCH: u16 = 2 * MAX_BATCH as u16;
-/// Number of failed deliveries from which messages are taken one by one. A lost connection counts against every prefetched message, so
-/// a series of failures would otherwise bring all of them to the queue's delivery limit.
+/// Number of failed deliveries from which messages are taken one by one. A lost connection counts
+/// against every prefetched message, so a series of failures would otherwise bring all of them to
+/// the queue's delivery limit.
 const SUSPECT_DELIVERIES: i64 = 3;
 const ADVICE: &str = "check that the queue exists and that the user may read it";
 
@@ -28,7 +29,8 @@ pub(super) struct Queue {
     address: Address,
     name: ShortString,
     source: String,
-    /// Connection for the backlog. On the other one, a response can wait behind messages for which there is no room.
+    /// Connection for the backlog. On the other one, a response can wait behind messages for which
+    /// there is no room.
     control: Link,
     consumption: Option<Consumption>,
 }
@@ -130,8 +132,9 @@ impl Consumption {
         let is_suspect =
             |delivery| integer(delivery, "x-delivery-count") >= Some(SUSPECT_DELIVERIES);
         if self.prefetch == 1 && !batch.iter().any(is_suspect) {
-            // A new prefetch needs a new consumer. The old one gets nothing more, because its message is unacknowledged. It leaves
-            // last, because an auto-delete queue ends with its last consumer.
+            // A new prefetch needs a new consumer. The old one gets nothing more, because its
+            // message is unacknowledged. It leaves last, because an auto-delete queue ends with its
+            // last consumer.
             let deliveries = consume(channel, queue, PREFETCH).await?;
             let options = BasicCancelOptions { nowait: true };
             let old = self.deliveries.get_ref().tag();
@@ -170,14 +173,16 @@ async fn consume(
     Ok(consumer.await?.ready_chunks(MAX_BATCH))
 }
 
-/// Returns the number of messages that no consumer holds. A missing queue is an error that closes the channel.
+/// Returns the number of messages that no consumer holds. A missing queue is an error that closes
+/// the channel.
 pub(super) async fn count(channel: &Channel, queue: &ShortString) -> lapin::Result<u64> {
     let options = QueueDeclareOptions::default().passive();
     let queue = channel.queue_declare(queue.clone(), options, FieldTable::default());
     Ok(queue.await?.message_count().into())
 }
 
-/// Creates a missing queue, and its dead-letter queue before it, so that a crash cannot leave a queue without one.
+/// Creates a missing queue, and its dead-letter queue before it, so that a crash cannot leave a
+/// queue without one.
 async fn declare(link: &mut Link, queue: &ShortString) -> lapin::Result<()> {
     if exists(link, queue).await? {
         return Ok(());

@@ -1,8 +1,11 @@
 //! A task between the broker's socket and lapin, for three things that lapin lacks:
 //!
-//! * Dropping it closes the socket and ends lapin's thread. lapin would wait for the broker, which can hang or block publishers.
-//! * It stops reading while many bytes wait. lapin reads everything, and 2,000 prefetched messages can have 16 MiB each.
-//! * It removes properties that lapin cannot parse. One such message would break every connection, and so block a classic queue forever.
+//! * Dropping it closes the socket and ends lapin's thread. lapin would wait for the broker, which
+//!   can hang or block publishers.
+//! * It stops reading while many bytes wait. lapin reads everything, and 2,000 prefetched messages
+//!   can have 16 MiB each.
+//! * It removes properties that lapin cannot parse. One such message would break every connection,
+//!   and so block a classic queue forever.
 
 use std::io;
 use std::os::fd::OwnedFd;
@@ -23,7 +26,8 @@ const BUFFER_BYTES: usize = 64 << 10;
 const MAX_PROPERTIES_BYTES: usize = 64 << 10;
 
 pub(super) struct Relay {
-    /// One permit for each incoming message, in order. Dropping a permit makes room for further messages.
+    /// One permit for each incoming message, in order. Dropping a permit makes room for further
+    /// messages.
     pub(super) permits: mpsc::UnboundedReceiver<OwnedSemaphorePermit>,
     _running: oneshot::Sender<()>,
 }
@@ -39,7 +43,8 @@ impl Relay {
         tokio::spawn(async move {
             let (from_broker, mut to_broker) = tokio::io::split(broker);
             let (mut from_client, to_client) = ours.split();
-            // lapin reports every end as a lost connection. The order lets a last acknowledgement pass.
+            // lapin reports every end as a lost connection. The order lets a last acknowledgement
+            // pass.
             tokio::select! {
                 biased;
                 _ = tokio::io::copy(&mut from_client, &mut to_broker) => {}
@@ -51,7 +56,8 @@ impl Relay {
     }
 }
 
-/// Copies frames. Each has a type, a channel, a size, a payload and an end marker (AMQP 0-9-1, section 4.2.3).
+/// Copies frames. Each has a type, a channel, a size, a payload and an end marker (AMQP 0-9-1,
+/// section 4.2.3).
 async fn forward(
     broker: impl AsyncRead + Unpin,
     client: impl AsyncWrite + Unpin,
@@ -75,7 +81,8 @@ async fn forward(
         if kind == FRAME_METHOD
             && let [0, 60, 0, 60, tag_bytes, ..] = payload[..]
         {
-            // `basic.deliver` has a consumer tag, 9 further bytes, the exchange and the routing key. We need neither of the last two.
+            // `basic.deliver` has a consumer tag, 9 further bytes, the exchange and the routing
+            // key. We need neither of the last two.
             payload.truncate(5 + usize::from(tag_bytes) + 9);
             payload.extend([0, 0]);
         } else if kind == FRAME_HEADER

@@ -95,8 +95,9 @@ impl Sender for Publisher {
     }
 
     async fn send(&mut self, events: &[Event]) -> Vec<Result<(), BrokerError>> {
-        // lapin attaches a returned message to whichever confirm comes next. So only all confirms together tell which events were
-        // unroutable, and the whole batch fails if one confirm is missing.
+        // lapin attaches a returned message to whichever confirm comes next. So only all confirms
+        // together tell which events were unroutable, and the whole batch fails if one confirm is
+        // missing.
         let all = try_join_all(events.iter().map(|event| self.publish(event)));
         let failure = |reason| format!("cannot {}: {reason}", self.action);
         let confirms = match call(&self.action, ADVICE, all).await {
@@ -115,7 +116,8 @@ impl Sender for Publisher {
             let is_returned = returned.contains(&ShortString::truncated(&event.id));
             match (is_returned, is_ack) {
                 (true, _) => Err(BrokerError::Unroutable(failure(UNROUTABLE))),
-                // A full queue says nothing about the event, which must keep its place in the order.
+                // A full queue says nothing about the event, which must keep its place in the
+                // order.
                 (false, false) => Err(BrokerError::Unavailable(failure(REFUSED))),
                 (false, true) => Ok(()),
             }

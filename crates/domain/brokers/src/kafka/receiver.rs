@@ -1,7 +1,8 @@
 //! A member of a consumer group.
 //!
-//! The client needs help in three cases. It retries failed fetches forever without returning an error. It keeps its position and its
-//! assignment when the topic changes. And it moves an offset beyond the end of a partition to that end, which skips messages.
+//! The client needs help in three cases. It retries failed fetches forever without returning an
+//! error. It keeps its position and its assignment when the topic changes. And it moves an offset
+//! beyond the end of a partition to that end, which skips messages.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -27,14 +28,17 @@ use crate::{BrokerError, MAX_BATCH, Message, Receiver};
 
 /// Wait of an idle `receive`. The client takes part in a rebalance only between two polls.
 const POLL: Duration = Duration::from_secs(1);
-/// Wait of one fetch. The client waits for all brokers, so an idle one delays the messages of the others by this time.
+/// Wait of one fetch. The client waits for all brokers, so an idle one delays the messages of the
+/// others by this time.
 const FETCH_WAIT: Duration = Duration::from_millis(25);
 const FETCH_BYTES: i32 = 4 * 1024 * 1024;
 /// Records that the client keeps of a fetch. It fetches the others again.
 const BUFFERED_RECORDS: i32 = 20_000;
-/// Time after which the partitions of a killed server move. By default, brokers demand at least six seconds.
+/// Time after which the partitions of a killed server move. By default, brokers demand at least six
+/// seconds.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(8);
-/// Time without a `receive` after which the member leaves, because it would hold up every rebalance. The next `receive` joins again.
+/// Time without a `receive` after which the member leaves, because it would hold up every
+/// rebalance. The next `receive` joins again.
 const MAX_POLL_INTERVAL: Duration = Duration::from_secs(30);
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Number of empty polls in a row that may leave waiting messages unread.
@@ -48,7 +52,8 @@ type Offsets = HashMap<TopicPartition, i64>;
 #[derive(Clone)]
 pub(crate) enum Start {
     Earliest,
-    /// The topic's id and its ends at the first connection of this process. Later connections reuse them, so that they skip nothing.
+    /// The topic's id and its ends at the first connection of this process. Later connections reuse
+    /// them, so that they skip nothing.
     Latest(Arc<OnceLock<(String, Offsets)>>),
 }
 
@@ -94,7 +99,8 @@ pub(super) async fn connect(
         .enable_auto_commit(false)
         .auto_offset_reset(AutoOffsetReset::Earliest)
         .isolation_level(IsolationLevel::ReadCommitted)
-        // With this strategy, a member gives up all its partitions in a rebalance, and does so only in a poll.
+        // With this strategy, a member gives up all its partitions in a rebalance, and does so only
+        // in a poll.
         .partition_assignment_strategy(PartitionAssignmentStrategy::Range)
         .rebalance_listener(Arc::clone(&assignment))
         .session_timeout(SESSION_TIMEOUT)
@@ -145,7 +151,8 @@ impl KafkaReceiver {
             // Discard the records, because the client may have started at a wrong offset.
             let (mut offsets, is_new_group) = self.next_offsets().await?;
             if is_new_group && !self.start.is_empty() {
-                // This includes the partitions of other members. From now on, one without a commit is new, and is read completely.
+                // This includes the partitions of other members. From now on, one without a commit
+                // is new, and is read completely.
                 self.committed.clear();
                 self.received.clone_from(&offsets);
                 self.commit().await?;
@@ -157,7 +164,8 @@ impl KafkaReceiver {
             records = self.consumer.poll(POLL).await?;
         }
         self.check_topic().await?;
-        // The positions also cover the aborted records and transaction markers that follow the batch.
+        // The positions also cover the aborted records and transaction markers that follow the
+        // batch.
         let positions = self.consumer.lag().await.into_iter();
         let positions = positions.filter_map(|(partition, lag)| Some((partition, lag.position?)));
         self.received = positions.collect();
@@ -182,7 +190,8 @@ impl KafkaReceiver {
         let offset = record.offset;
         let millis = record.timestamp;
         Message {
-            // A partition that has lost its end in a crash uses the offsets again, so the id needs the time too.
+            // A partition that has lost its end in a crash uses the offsets again, so the id needs
+            // the time too.
             id: Some(format!("{}:{partition}:{offset}:{millis}", self.topic_id)),
             published_at: (millis >= 0)
                 .then(|| Timestamp::from_micros(millis.saturating_mul(1_000))),
@@ -201,8 +210,8 @@ impl KafkaReceiver {
             .collect();
         match self.consumer.commit_offsets(moved).await {
             Ok(()) => self.committed.clone_from(&self.received),
-            // The member has lost its partitions, and their next owner gets the messages again. An error would make the caller
-            // reconnect, and so cause the next rebalance.
+            // The member has lost its partitions, and their next owner gets the messages again. An
+            // error would make the caller reconnect, and so cause the next rebalance.
             Err(
                 KrafkaError::IllegalState { .. }
                 | KrafkaError::Broker {
@@ -219,7 +228,8 @@ impl KafkaReceiver {
         Ok(())
     }
 
-    /// Fails if the topic has changed. It reads the description by which the client fetches, and renews it when it is too old.
+    /// Fails if the topic has changed. It reads the description by which the client fetches, and
+    /// renews it when it is too old.
     async fn check_topic(&self) -> krafka::Result<()> {
         let metadata = self.consumer.fetch_metadata(Some(&self.topic)).await?;
         let topic = metadata.topics.first();
@@ -250,8 +260,9 @@ impl KafkaReceiver {
         Ok(())
     }
 
-    /// Returns the offset at which the group continues in each partition. That is the first offset if the committed one is out of
-    /// range or belongs to a deleted topic of the same name. Also returns whether the group is new, and so has no commit at all.
+    /// Returns the offset at which the group continues in each partition. That is the first offset
+    /// if the committed one is out of range or belongs to a deleted topic of the same name. Also
+    /// returns whether the group is new, and so has no commit at all.
     async fn next_offsets(&self) -> krafka::Result<(Offsets, bool)> {
         let all = ListConsumerGroupOffsetsOptions::default().partitions(self.partitions.clone());
         let commits = self.admin.list_consumer_group_offsets(&self.group, all);

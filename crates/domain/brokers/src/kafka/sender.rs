@@ -57,7 +57,8 @@ impl Sender for KafkaSender {
         let _timed_out = tokio::time::timeout(TIMEOUT, async {
             let all = events.iter().zip(&mut results);
             join_all(all.map(|(event, result)| self.deliver(event, result))).await;
-            // Kafka rejects the records of a request to one partition together, so only an attempt alone shows the faulty one.
+            // Kafka rejects the records of a request to one partition together, so only an attempt
+            // alone shows the faulty one.
             for (event, result) in events.iter().zip(&mut results) {
                 if matches!(result, Err(BrokerError::Rejected(_))) {
                     self.deliver(event, result).await;
@@ -70,7 +71,8 @@ impl Sender for KafkaSender {
 }
 
 impl Drop for KafkaSender {
-    /// Discards unsent events, which could otherwise arrive after the newer events of the next sender.
+    /// Discards unsent events, which could otherwise arrive after the newer events of the next
+    /// sender.
     fn drop(&mut self) {
         let producer = Arc::clone(&self.producer);
         let at_once = CloseOptions::new();

@@ -16,7 +16,8 @@ use crate::{BrokerError, Settings, webhook};
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// Room for ten messages of 1 MiB. Escapes in JSON can triple their size.
 const MAX_RESPONSE_BYTES: usize = 32 << 20;
-/// Error codes for a message that is too large or has forbidden characters. The last one is that of ElasticMQ.
+/// Error codes for a message that is too large or has forbidden characters. The last one is that of
+/// ElasticMQ.
 const INVALID_MESSAGE: [&str; 4] = [
     "BatchRequestTooLong",
     "InvalidMessageContents",
@@ -59,8 +60,8 @@ impl Client {
             .ok_or_else(not_sqs)
     }
 
-    /// Calls an action with up to ten entries, and returns for each `Ok` or the description of its failure. The latter is `null` if the
-    /// response omits the entry.
+    /// Calls an action with up to ten entries, and returns for each `Ok` or the description of its
+    /// failure. The latter is `null` if the response omits the entry.
     pub(super) async fn batch(
         &self,
         action: &str,
@@ -143,8 +144,8 @@ impl Client {
     }
 }
 
-/// Returns the region of a host such as `sqs.eu-west-1.amazonaws.com` or `vpce-1.sqs.eu-west-1.vpce.amazonaws.com`, else that of the
-/// environment.
+/// Returns the region of a host such as `sqs.eu-west-1.amazonaws.com` or
+/// `vpce-1.sqs.eu-west-1.vpce.amazonaws.com`, else that of the environment.
 fn region<'a>(queue: &'a Url, variables: &'a [(String, String)]) -> Option<&'a str> {
     let host = queue.host_str().unwrap_or_default();
     let domains = [".amazonaws.com", ".amazonaws.com.cn", ".api.aws"];
@@ -162,7 +163,8 @@ fn region<'a>(queue: &'a Url, variables: &'a [(String, String)]) -> Option<&'a s
         .or(variable("AWS_DEFAULT_REGION"))
 }
 
-/// Returns the credential chain of `object_store`, which offers it only as a part of an S3 client. It caches and renews credentials.
+/// Returns the credential chain of `object_store`, which offers it only as a part of an S3 client.
+/// It caches and renews credentials.
 fn credentials(
     region: &str,
     variables: &[(String, String)],
@@ -189,7 +191,8 @@ fn credentials(
     Ok(s3.map_err(no_credentials)?.credentials().clone())
 }
 
-/// Describes an error response by its code. The text is left out, because that of a wrong signature repeats the session token.
+/// Describes an error response by its code. The text is left out, because that of a wrong signature
+/// repeats the session token.
 fn refusal(action: &str, status: StatusCode, body: &Value) -> BrokerError {
     let code = body["__type"]
         .as_str()

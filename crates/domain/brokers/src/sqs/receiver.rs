@@ -10,8 +10,8 @@ use super::{CONCURRENCY, REQUEST_SIZE};
 use crate::{BrokerError, Message, Receiver};
 
 const POLL_SECONDS: u8 = 5;
-/// Time after which SQS delivers an unacknowledged message again. It replaces the queue's own timeout, which can be hours, because a
-/// message is held only for one commit.
+/// Time after which SQS delivers an unacknowledged message again. It replaces the queue's own
+/// timeout, which can be hours, because a message is held only for one commit.
 const VISIBILITY_SECONDS: u8 = 15;
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -27,7 +27,8 @@ impl Receiver for SqsReceiver {
         self.receipts.clear();
         let mut batch = self.poll(POLL_SECONDS).await?;
         if batch.len() == REQUEST_SIZE {
-            // An error here must not waste the deliveries of the other requests. If it lasts, the next call reports it.
+            // An error here must not waste the deliveries of the other requests. If it lasts, the
+            // next call reports it.
             let more = join_all((1..CONCURRENCY).map(|_| self.poll(0))).await;
             batch.extend(more.into_iter().flatten().flatten());
         }
@@ -79,7 +80,8 @@ impl SqsReceiver {
             .collect()
     }
 
-    /// Calls an action with a copy of `entry` for each message of the last batch, and returns the failures of single entries.
+    /// Calls an action with a copy of `entry` for each message of the last batch, and returns the
+    /// failures of single entries.
     async fn settle(&mut self, action: &str, entry: Value) -> Result<Vec<Value>, BrokerError> {
         let with_receipt = |receipt: &String| {
             let mut entry = entry.clone();
@@ -114,8 +116,8 @@ fn delivery(fields: &Value) -> Option<(String, Message)> {
     Some((string(&fields["ReceiptHandle"])?, message))
 }
 
-/// Whether a receipt was older than the visibility timeout. That is harmless, because the message is delivered again with the same id.
-/// A FIFO queue reports it as an invalid parameter.
+/// Whether a receipt was older than the visibility timeout. That is harmless, because the message
+/// is delivered again with the same id. A FIFO queue reports it as an invalid parameter.
 fn is_expired(failure: &Value) -> bool {
     failure["Code"] == "ReceiptHandleIsInvalid" || failure["Code"] == "InvalidParameterValue"
 }

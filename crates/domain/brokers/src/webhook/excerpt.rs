@@ -1,6 +1,7 @@
 //! The start of a response, without the secrets of its request.
 //!
-//! Error pages often repeat the request, as in `Cannot POST /hooks/SECRET`, and more people can read the excerpt than know the secret.
+//! Error pages often repeat the request, as in `Cannot POST /hooks/SECRET`, and more people can
+//! read the excerpt than know the secret.
 
 use std::cmp::Reverse;
 
@@ -8,11 +9,12 @@ use stanchion_kernel::settings::Secret;
 
 /// Number of characters in an excerpt.
 const KEPT_CHARS: usize = 500;
-/// Length from which a part of a secret is hidden too. Shorter ones are mostly ordinary words, such as `hooks`.
+/// Length from which a part of a secret is hidden too. Shorter ones are mostly ordinary words, such
+/// as `hooks`.
 const MIN_PART_BYTES: usize = 8;
 
-/// Returns the start of a text, without the secrets and their longer parts. A receiver may quote only the token of a header, or escape
-/// the punctuation in it.
+/// Returns the start of a text, without the secrets and their longer parts. A receiver may quote
+/// only the token of a header, or escape the punctuation in it.
 pub(super) fn excerpt(mut text: &str, secrets: &[&str]) -> String {
     let mut hidden = Vec::new();
     for secret in secrets.iter().filter(|secret| secret.len() > 1) {

@@ -59,7 +59,8 @@ async fn rabbitmq_loses_nothing_and_reports_every_fault() {
     };
     conformance::run(broker, own_cases).await;
     an_alarm_stops_only_senders(broker).await;
-    // One task owns each socket, and another lives as long as lapin's thread. The wait is shorter than a heartbeat timeout.
+    // One task owns each socket, and another lives as long as lapin's thread. The wait is shorter
+    // than a heartbeat timeout.
     let have_ended = async || metrics.num_alive_tasks() <= tasks;
     eventually("all connections end", Duration::from_secs(8), have_ended).await;
 }
@@ -179,7 +180,8 @@ async fn unparsable_properties_block_nothing(broker: &Broker) {
     }
 }
 
-/// Sends `count` messages, lets up to 25 receivers fail in a row, and returns the number of dead letters.
+/// Sends `count` messages, lets up to 25 receivers fail in a row, and returns the number of dead
+/// letters.
 async fn dead_letters_after_failures(broker: &Broker, count: usize) -> usize {
     let name = format!("failing{count}");
     let dead = format!("failing{count}.dead");

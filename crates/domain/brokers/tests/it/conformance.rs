@@ -11,7 +11,8 @@ use tokio::sync::Mutex;
 /// Limit of every wait. It covers the timeout after which a broker gives up on a vanished receiver.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(90);
 
-/// Runs all cases on a broker with the option `proxy`. `own_cases` run beside the first ones, and end before the broker is disturbed.
+/// Runs all cases on a broker with the option `proxy`. `own_cases` run beside the first ones, and
+/// end before the broker is disturbed.
 pub(crate) async fn run(broker: &Broker, own_cases: impl Future<Output = ()>) {
     tokio::join!(
         own_cases,
@@ -113,7 +114,8 @@ async fn silence_ends_every_call(broker: &Broker) {
 async fn a_restart_loses_nothing(broker: &Broker, meanwhile: impl Future<Output = ()>) {
     let queue = Queue::create(broker, "restart").await;
     let mut old = queue.receiver().await;
-    // After these deliveries, the old receiver's next tag would cover all later messages on a new channel of RabbitMQ.
+    // After these deliveries, the old receiver's next tag would cover all later messages on a new
+    // channel of RabbitMQ.
     take(&mut *old, &queue.send("acknowledged", 20).await).await;
     queue.send("held", 1).await;
     next_batch(&mut *old).await;
@@ -137,7 +139,8 @@ pub(crate) struct Queue {
 }
 
 impl Queue {
-    /// Describes the queue at `url` without connecting, and installs ring for rustls as the server does.
+    /// Describes the queue at `url` without connecting, and installs ring for rustls as the server
+    /// does.
     pub(crate) fn at(broker: &Broker, name: &str, url: &str) -> Self {
         let _installed_already = rustls::crypto::ring::default_provider().install_default();
         let settings = Settings {
@@ -194,7 +197,8 @@ pub(crate) fn events(prefix: &str, count: usize) -> Vec<Event> {
     (0..count).map(event).collect()
 }
 
-/// Receives and acknowledges until all expected bodies have arrived, and returns every message on the way.
+/// Receives and acknowledges until all expected bodies have arrived, and returns every message on
+/// the way.
 pub(crate) async fn take(receiver: &mut dyn Receiver, expected: &BTreeSet<String>) -> Vec<Message> {
     let mut messages = Vec::new();
     while !expected.is_subset(&bodies(&messages)) {

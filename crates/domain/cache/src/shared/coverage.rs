@@ -1,11 +1,15 @@
-//! Decides whether a value from Redis, which another server has loaded, contains all changes that this process knows. Pure.
+//! Decides whether a value from Redis, which another server has loaded, contains all changes that
+//! this process knows. Pure.
 //!
-//! Deleting keys in Redis after a write is not enough, because a deletion can be lost or overtaken by a slow load. Instead, each value says
-//! how far its server had read the change feed before the load, for example "all transactions before 500 were finished". If this process has
-//! seen transaction 510 change that product, the value may lack the change, and counts as a miss. If the last change was 490, it is good.
+//! Deleting keys in Redis after a write is not enough, because a deletion can be lost or overtaken
+//! by a slow load. Instead, each value says how far its server had read the change feed before the
+//! load, for example "all transactions before 500 were finished". If this process has seen
+//! transaction 510 change that product, the value may lack the change, and counts as a miss. If the
+//! last change was 490, it is good.
 //!
-//! To bound its memory, the process remembers the last change for each slot of a hash table, so a collision costs a miss and nothing else. It
-//! also knows nothing about the time before it began to read the feed, and rejects values from then.
+//! To bound its memory, the process remembers the last change for each slot of a hash table, so a
+//! collision costs a miss and nothing else. It also knows nothing about the time before it began to
+//! read the feed, and rejects values from then.
 
 #[cfg(test)]
 mod model;
@@ -57,7 +61,8 @@ impl Coverage {
         self.slots.len()
     }
 
-    /// Records a change of the values with this slot; `None` for all values. The values must be forgotten afterwards.
+    /// Records a change of the values with this slot; `None` for all values. The values must be
+    /// forgotten afterwards.
     pub(crate) fn record(&mut self, incarnation: u64, slot: Option<usize>, transaction: u64) {
         if self.incarnation != incarnation {
             *self = Self {
@@ -72,7 +77,8 @@ impl Coverage {
         *last = transaction.max(*last);
     }
 
-    /// Whether a value contains all known changes. `finished_before` is that of the server that loaded it, before the load.
+    /// Whether a value contains all known changes. `finished_before` is that of the server that
+    /// loaded it, before the load.
     pub(crate) fn includes(&self, range: &ReadRange, slot: usize, finished_before: u64) -> bool {
         let last = if self.incarnation == range.incarnation {
             self.all.max(self.slots[slot])

@@ -1,7 +1,8 @@
 //! All interleavings of two requests, a write and a read of the change feed, with the real table.
 //!
-//! A request must not get a value that is older than a write that was acknowledged before the request. Deliberately wrong variants
-//! show that the test finds such values. This also holds for the stale value that replaces the error of a load.
+//! A request must not get a value that is older than a write that was acknowledged before the
+//! request. Deliberately wrong variants show that the test finds such values. This also holds for
+//! the stale value that replaces the error of a load.
 
 use super::*;
 
@@ -219,7 +220,8 @@ fn finish(load: &Load<u64, ()>, value: u64) -> Request {
     Request::Done(value)
 }
 
-/// Runs every interleaving, with and without a failing load. Returns their number, or the first one with a stale read as a list of actors.
+/// Runs every interleaving, with and without a failing load. Returns their number, or the first one
+/// with a stale read as a list of actors.
 fn explore(variant: Variant) -> Result<usize, Vec<usize>> {
     Ok(explore_with(variant, None)? + explore_with(variant, Some(1))?)
 }

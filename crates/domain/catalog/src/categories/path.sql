@@ -1,6 +1,7 @@
--- Lists the ancestors of the categories with the keys or slugs $1. The bound of the depth also ends a cycle that someone has written to
--- the database. Each step is a subquery, because PostgreSQL could read all categories for a join.
--- With `products`, which only PostgreSQL uses, $1 has the ids of the products whose main categories are wanted.
+-- Lists the ancestors of the categories with the keys or slugs $1. The bound of the depth also ends
+-- a cycle that someone has written to the database. Each step is a subquery, because PostgreSQL
+-- could read all categories for a join. With `products`, which only PostgreSQL uses, $1 has the ids
+-- of the products whose main categories are wanted.
 WITH RECURSIVE path (wanted, key, depth) AS (
     SELECT wanted.value, coalesce(
         (SELECT key FROM stanchion_catalog.categories WHERE key = wanted.value),

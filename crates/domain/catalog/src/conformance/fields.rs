@@ -81,7 +81,8 @@ fn documents(product: &Product) -> [Value; 2] {
     [json!(fields), json!(product.variants[0].fields)]
 }
 
-/// Changes each field alone with each kind of edit. The test fails if a field is missing from the columns or from the reading of rows.
+/// Changes each field alone with each kind of edit. The test fails if a field is missing from the
+/// columns or from the reading of rows.
 pub(super) async fn every_changed_field_is_stored_with_a_new_version(subject: Subject) {
     let input = ProductInput {
         fields: product_fields(0),

@@ -50,7 +50,8 @@ pub(super) async fn one_write_adds_changes_and_removes_variants(subject: Subject
     assert_eq!(skus(&read), ["L", "M", "S", "XL"]);
     assert_eq!(read.fields.options[0].values, ["S", "M", "L", "XL"]);
     assert_eq!(read.variants[1], before.variants[1]);
-    // Removing a variant counts as an edit of the product, so that a stale copy cannot bring it back.
+    // Removing a variant counts as an edit of the product, so that a stale copy cannot bring it
+    // back.
     assert_eq!((read.revision.version, read.edited), (2, read.revision));
     let removed = subject.catalog.variant(before.variants[0].id).await;
     assert_eq!(removed.expect("a result"), None);

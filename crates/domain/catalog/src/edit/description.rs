@@ -1,13 +1,15 @@
 //! Finds out which form of a description was edited, if a document has both the text and the HTML.
 //!
-//! A client that reads a product, edits the HTML and sends everything back also sends the old text, which must not be stored. Comparing
-//! both forms with the stored ones reveals the edit, but only once: if the same document arrives again, the HTML equals the stored one, and
-//! the old text looks like the edit. So the comparison counts only if the client has read what is stored now.
+//! A client that reads a product, edits the HTML and sends everything back also sends the old text,
+//! which must not be stored. Comparing both forms with the stored ones reveals the edit, but only
+//! once: if the same document arrives again, the HTML equals the stored one, and the old text looks
+//! like the edit. So the comparison counts only if the client has read what is stored now.
 
 use super::Object;
 use crate::model::{FieldError, html};
 
-/// Returns the field that the document leaves as it is stored, although it changes the other form to say something else.
+/// Returns the field that the document leaves as it is stored, although it changes the other form
+/// to say something else.
 ///
 /// # Errors
 /// If there is such a field, but the client may have read an earlier state of the product.

@@ -1,4 +1,5 @@
-//! Applies the fields of a document to those of a product or a variant, and names every one that is missing, unknown or mistyped.
+//! Applies the fields of a document to those of a product or a variant, and names every one that is
+//! missing, unknown or mistyped.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -73,7 +74,8 @@ pub(super) fn of_translation(
     read(document, &Value::Null, errors).unwrap_or_default()
 }
 
-/// The text and the HTML are two forms of one description, so writing one of them discards the other.
+/// The text and the HTML are two forms of one description, so writing one of them discards the
+/// other.
 fn discard_other_description(document: &mut Value, sent: &Object) {
     match (sent.get("description"), sent.get("description_html")) {
         (Some(_), None) => document["description_html"] = Value::Null,
@@ -84,7 +86,8 @@ fn discard_other_description(document: &mut Value, sent: &Object) {
     }
 }
 
-/// Combines the stored fields with those that were sent. A complete line keeps only the stored fields in `lasting`.
+/// Combines the stored fields with those that were sent. A complete line keeps only the stored
+/// fields in `lasting`.
 fn merged(
     stored: Option<&impl Serialize>,
     sent: &Object,
@@ -110,7 +113,8 @@ fn merged(
     Value::Object(fields)
 }
 
-/// Converts a document. The parser stops at the first error, so each invalid field is repaired and the parser runs again.
+/// Converts a document. The parser stops at the first error, so each invalid field is repaired and
+/// the parser runs again.
 fn read<T: DeserializeOwned>(
     mut document: Value,
     placeholders: &Value,
@@ -148,7 +152,8 @@ pub(super) fn to_error(error: JsonError) -> FieldError {
 
 /// Gives a required field or an item of a list a valid value, and removes any other field.
 fn repair(document: &mut Value, pointer: &str, placeholders: &Value) -> Option<()> {
-    // Any error inside of these drops the whole field, because a placeholder would cause errors of its own.
+    // Any error inside of these drops the whole field, because a placeholder would cause errors of
+    // its own.
     for field in ["components", "options", "image_ids", "confirm", "outdated"] {
         if pointer.starts_with(&format!("/{field}/")) {
             return document.as_object_mut()?.remove(field).map(drop);

@@ -1,7 +1,7 @@
 //! Applies the `markets` of a document to a variant's entries.
 //!
-//! An ERP that sends Swiss prices may know nothing about the US. So every kind of edit, even a `PUT` or an import that replaces, changes
-//! only the markets that it names.
+//! An ERP that sends Swiss prices may know nothing about the US. So every kind of edit, even a
+//! `PUT` or an import that replaces, changes only the markets that it names.
 
 use serde_json::Value;
 use stanchion_kernel::Timestamp;
@@ -50,8 +50,9 @@ pub(super) fn apply(
     errors
 }
 
-/// Gives a new variant the `inherited` exclusions, unless `sent` decides on them. A price that is merged into an entry does not. An entry
-/// that replaces the stored one does, or repeating the request would have another result.
+/// Gives a new variant the `inherited` exclusions, unless `sent` decides on them. A price that is
+/// merged into an entry does not. An entry that replaces the stored one does, or repeating the
+/// request would have another result.
 pub(super) fn inherit(
     entries: &mut MarketEntries,
     inherited: &MarketEntries,

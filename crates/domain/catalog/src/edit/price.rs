@@ -1,4 +1,5 @@
-//! Tells a `price` that a client has merely sent back from an attempt to change it, which must fail instead of being ignored.
+//! Tells a `price` that a client has merely sent back from an attempt to change it, which must fail
+//! instead of being ignored.
 
 use serde::Deserialize;
 use serde_json::Value;
@@ -27,8 +28,8 @@ struct EchoedMoney {
 }
 
 impl Echo {
-    /// Reads a price if the server could have derived it from the regular price and the sale of the `sent` fields or of the `stored`
-    /// variant. `stated` is the currency of the document.
+    /// Reads a price if the server could have derived it from the regular price and the sale of the
+    /// `sent` fields or of the `stored` variant. `stated` is the currency of the document.
     pub(super) fn unchanged(
         price: &Value,
         sent: &Object,

@@ -1,7 +1,8 @@
 //! Tells a new sale from a change of the stored one.
 //!
-//! A sale stays stored after its end, and a patch merges into it. So `{"sale": {"price": 1000}}` would inherit last month's `ends_at`, and
-//! never take effect. But an ERP that sends the same sale price every night must not restart the sale.
+//! A sale stays stored after its end, and a patch merges into it. So `{"sale": {"price": 1000}}`
+//! would inherit last month's `ends_at`, and never take effect. But an ERP that sends the same sale
+//! price every night must not restart the sale.
 
 use serde_json::Value;
 use stanchion_kernel::{Timestamp, json};

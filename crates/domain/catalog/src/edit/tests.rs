@@ -1,4 +1,5 @@
-//! Follows documents through [`ProductEdit`], [`prepare`] and [`Write::applied_to`] to the views, without a database.
+//! Follows documents through [`ProductEdit`], [`prepare`] and [`Write::applied_to`] to the views,
+//! without a database.
 
 mod documents;
 mod preconditions;

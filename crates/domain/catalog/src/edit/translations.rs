@@ -1,7 +1,8 @@
 //! Applies the `translations` of a document to those of a product or a category.
 //!
-//! An agency that sends French may know nothing about German, so every kind of edit changes only the locales that it names. And a text
-//! gets the hash of its original only if it is new or confirmed, or merely saving a product would hide that its translations are outdated.
+//! An agency that sends French may know nothing about German, so every kind of edit changes only
+//! the locales that it names. And a text gets the hash of its original only if it is new or
+//! confirmed, or merely saving a product would hide that its translations are outdated.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,7 +30,8 @@ pub struct TranslationPatch {
     name: Option<String>,
     /// Description as plain text. Changing only this field removes `description_html`.
     description: Option<String>,
-    /// Formatted description of a product, which is sanitized. Changing only this field replaces `description`.
+    /// Formatted description of a product, which is sanitized. Changing only this field replaces
+    /// `description`.
     description_html: Option<String>,
     /// Title for search engines.
     #[schema(min_length = 1, max_length = 200)]
@@ -39,7 +41,8 @@ pub struct TranslationPatch {
     seo_description: Option<String>,
     /// Outdated texts that are still right for the current original.
     confirm: Option<Vec<TextField>>,
-    /// Ignored, so that you can send a response back. Only an import uses it, for the texts that it adds.
+    /// Ignored, so that you can send a response back. Only an import uses it, for the texts that it
+    /// adds.
     outdated: Option<Vec<TextField>>,
 }
 
@@ -154,7 +157,8 @@ impl TranslationsEdit<'_> {
             if texts.get(field).is_none() {
                 continue;
             }
-            // An outdated text in an export must also be outdated in a copy of the shop, so it gets no hash there.
+            // An outdated text in an export must also be outdated in a copy of the shop, so it gets
+            // no hash there.
             let arrives_outdated = self.kind.is_line()
                 && outdated.contains(&field)
                 && stored.texts.get(field).is_none();

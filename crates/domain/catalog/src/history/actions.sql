@@ -1,4 +1,5 @@
--- Reads the action $1, or up to $2 actions before it. Each comes with its run and one of its changes.
+-- Reads the action $1, or up to $2 actions before it. Each comes with its run and one of its
+-- changes.
 SELECT a.id, a.kind AS action_kind, a.author_id, a.author_name, a.created_at, r.task, r.phase, r.total, r.done, r.skipped, r.canceled_by,
     c.kind, c.product_id, c.category, c.name,
     CASE WHEN a.kind = 'edit' AND c.kind = 'updated' AND octet_length(c.diff) <= 65536 THEN c.diff ELSE '' END AS diff,

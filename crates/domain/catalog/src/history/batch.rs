@@ -23,7 +23,8 @@ use crate::{
     ProductInput, Revision, Write, prepare,
 };
 
-/// Size after which a batch ends, which is about 700 variants. On SQLite, checkout waits while they are written.
+/// Size after which a batch ends, which is about 700 variants. On SQLite, checkout waits while they
+/// are written.
 const BATCH_BYTES: usize = 256 << 10;
 
 pub(crate) static DELETED: Statement = statement(
@@ -153,7 +154,8 @@ impl Catalog {
             components.extend(previous_components(diff));
         }
         for sku in components {
-            // Both ids start with their time, which also reveals a new product that the history lacks.
+            // Both ids start with their time, which also reveals a new product that the history
+            // lacks.
             if let Some(&owner) = owners.skus.get(sku).filter(|owner| **owner != item.id)
                 && (owner > action || self.has_taken_sku(owner, sku, newest.changed_at).await?)
             {
@@ -215,7 +217,8 @@ impl Batch {
         variants.map(|variant| variant.fields.sku.clone()).collect()
     }
 
-    /// Lists the changes of the stock that the task would revert. The plans have those of them that still have a variant.
+    /// Lists the changes of the stock that the task would revert. The plans have those of them that
+    /// still have a variant.
     pub fn stock_undos(&self) -> Vec<&StockUndo> {
         self.items
             .iter()
@@ -224,7 +227,8 @@ impl Batch {
             .collect()
     }
 
-    /// Makes an undo hide the products and variants that it would delete, because an attempt was refused for this reason.
+    /// Makes an undo hide the products and variants that it would delete, because an attempt was
+    /// refused for this reason.
     pub fn forbid_deletions(&mut self, refusal: &SkippedChange) {
         self.refusal = Some(Obstacle {
             reason: refusal.reason,
@@ -232,8 +236,9 @@ impl Batch {
         });
     }
 
-    /// Plans each product, without I/O. `stocked` has those of the [protected SKUs](Batch::protected_skus) that have units once the
-    /// task has reverted their stock.
+    /// Plans each product, without I/O. `stocked` has those of the
+    /// [protected SKUs](Batch::protected_skus) that have units once the task has reverted their
+    /// stock.
     pub fn plan(mut self, stocked: &HashSet<String>) -> Vec<Planned> {
         let items = std::mem::take(&mut self.items);
         let plan = |item: Item| {
@@ -317,7 +322,8 @@ impl Batch {
         Ok(())
     }
 
-    /// Counts the edited variants that a sale's start or end does not reach. A change of the shop concerns all markets.
+    /// Counts the edited variants that a sale's start or end does not reach. A change of the shop
+    /// concerns all markets.
     fn count_missed(
         &self,
         edit: &Edit,

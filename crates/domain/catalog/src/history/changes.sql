@@ -1,5 +1,5 @@
--- Reads the changes that the action $1 has made to the products $2, or up to $4 changes of the product $1 before its version $2, and
--- optionally after $5.
+-- Reads the changes that the action $1 has made to the products $2, or up to $4 changes of the
+-- product $1 before its version $2, and optionally after $5.
 -- The result ends once it has $3 bytes, but never within an action's changes of one product.
 SELECT c.action_id, a.kind AS action_kind, a.author_id, a.author_name,
     (SELECT task FROM stanchion_catalog.runs WHERE action_id = c.action_id) AS task, --? later

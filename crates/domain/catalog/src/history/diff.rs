@@ -1,4 +1,5 @@
-//! The values before and after a change. They are compared as JSON, so a new field takes part by itself.
+//! The values before and after a change. They are compared as JSON, so a new field takes part by
+//! itself.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,9 +21,11 @@ pub(super) const VARIANT: &str = "variant";
 pub(super) const CATEGORIES: &str = "categories";
 /// The field that stands for a product's images.
 pub(super) const IMAGES: &str = "images";
-/// Maps whose entries count as fields, so that an edit of one attribute does not block the undo of another.
+/// Maps whose entries count as fields, so that an edit of one attribute does not block the undo of
+/// another.
 const NESTED: [&str; 2] = ["attributes", "private_attributes"];
-/// Each field of each entry counts, as in `markets.us.sale`, so that a later regular price does not block the undo of a sale.
+/// Each field of each entry counts, as in `markets.us.sale`, so that a later regular price does not
+/// block the undo of a sale.
 const MARKETS: &str = "markets";
 
 /// The fields that are set, by name.
@@ -69,8 +72,9 @@ pub struct CatalogChange {
     pub subject: ChangeSubject,
     /// The changed fields; empty for a new or restored product.
     pub fields: Vec<FieldDiff>,
-    /// The changes of its stock: `on_hand.LOCATION`, `confirmed` for imported orders, and settings such as `backorder_limit`. They need
-    /// the scope `stock:read`, and a product's history leaves them out.
+    /// The changes of its stock: `on_hand.LOCATION`, `confirmed` for imported orders, and settings
+    /// such as `backorder_limit`. They need the scope `stock:read`, and a product's history leaves
+    /// them out.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub stock: Vec<FieldDiff>,
 }
@@ -78,9 +82,9 @@ pub struct CatalogChange {
 /// A field with its values before and after a change.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct FieldDiff {
-    /// Name of the field, `attributes.NAME`, `private_attributes.NAME`, `markets.KEY.FIELD`, `translations.TAG.FIELD`, `images`, or
-    /// `variant` for an added or removed variant. A translation's value has its `text`, a description's `html`, and a hash of the
-    /// `original`.
+    /// Name of the field, `attributes.NAME`, `private_attributes.NAME`, `markets.KEY.FIELD`,
+    /// `translations.TAG.FIELD`, `images`, or `variant` for an added or removed variant. A
+    /// translation's value has its `text`, a description's `html`, and a hash of the `original`.
     #[schema(example = "regular_price")]
     pub field: String,
     /// Id of the variant that has the field.
@@ -180,7 +184,8 @@ impl Diff {
         for new in &write.variants {
             let variant = Some((new.id, new.fields.sku.as_str()));
             match &new.before {
-                // This is by far the most frequent change, so it avoids converting both variants to JSON.
+                // This is by far the most frequent change, so it avoids converting both variants to
+                // JSON.
                 Some(before) if differs_only_in_price(before, &new.fields) => {
                     let prices = [before, &new.fields].map(|fields| json!(fields.regular_price));
                     diff.push(variant, "regular_price", &prices[0], &prices[1]);
@@ -192,7 +197,8 @@ impl Diff {
         diff
     }
 
-    /// Leaves out the translations, which stay in the deleted product's row. They return when it is restored.
+    /// Leaves out the translations, which stay in the deleted product's row. They return when it is
+    /// restored.
     pub(crate) fn of_deletion(product: &Product) -> Self {
         let mut diff = Self::between(&flatten(&product.fields), &Values::new());
         diff.currency = Some(product.currency().to_owned());
@@ -202,7 +208,8 @@ impl Diff {
         diff
     }
 
-    /// Compares a product's images with its new ones. `links` has the variants that get other `image_ids`, grouped by those.
+    /// Compares a product's images with its new ones. `links` has the variants that get other
+    /// `image_ids`, grouped by those.
     pub(crate) fn of_images(
         product: &Product,
         images: &[StoredImage],
@@ -293,7 +300,8 @@ pub(super) fn flatten(fields: &impl Serialize) -> Values {
             Value::Object(entries) if name == MARKETS => {
                 for (key, entry) in entries {
                     for (field, value) in flatten(&entry) {
-                        // A variant without an entry is enabled too, so its first own price does not change that.
+                        // A variant without an entry is enabled too, so its first own price does
+                        // not change that.
                         if field != "enabled" || value == Value::Bool(false) {
                             values.insert(format!("{MARKETS}.{key}.{field}"), value);
                         }
@@ -342,7 +350,8 @@ pub(super) fn category_values(category: Option<&Category>) -> Values {
     values
 }
 
-/// Hashes a product's values. It leaves out the slug and the links to images, which the server fills in afterwards.
+/// Hashes a product's values. It leaves out the slug and the links to images, which the server
+/// fills in afterwards.
 ///
 /// The hashes are stored, so a field that a later release adds must change them only if it is set.
 pub(super) fn fingerprint<'a>(
@@ -393,7 +402,8 @@ pub(super) fn fingerprint<'a>(
     blake3::hash(text.as_bytes()).to_hex()[..16].to_owned()
 }
 
-/// Compares two variants without the fields that an import keeps changing after it has added a variant.
+/// Compares two variants without the fields that an import keeps changing after it has added a
+/// variant.
 pub(super) fn is_same_variant<'a>(one: &'a VariantFields, other: &'a VariantFields) -> bool {
     one.regular_price == other.regular_price
         && one.markets == other.markets
@@ -406,7 +416,8 @@ fn differs_only_in_price<'a>(one: &'a VariantFields, other: &'a VariantFields) -
         && details(one) == details(other)
 }
 
-/// Borrows a variant's values, apart from its regular price, its markets and its images. They are part of the [`fingerprint`].
+/// Borrows a variant's values, apart from its regular price, its markets and its images. They are
+/// part of the [`fingerprint`].
 fn details(fields: &VariantFields) -> impl Serialize + PartialEq {
     let VariantFields {
         sku,

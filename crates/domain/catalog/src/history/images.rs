@@ -1,6 +1,7 @@
 //! Deleted images that an undo can bring back.
 //!
-//! Only the private original is kept, so the public URLs of a deleted image still end soon. It returns under a new id, and is rendered again.
+//! Only the private original is kept, so the public URLs of a deleted image still end soon. It
+//! returns under a new id, and is rendered again.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -56,7 +57,8 @@ pub struct DeletedImage {
 }
 
 impl Catalog {
-    /// Keeps an image of a product that the transaction deletes. Returns the id of the record, which must own a reference to the original.
+    /// Keeps an image of a product that the transaction deletes. Returns the id of the record,
+    /// which must own a reference to the original.
     pub async fn keep_deleted_image(
         &self,
         tx: &mut Tx,
@@ -86,7 +88,8 @@ impl Catalog {
         Ok(id)
     }
 
-    /// Notes that the transaction brings back a deleted image. Its original stays until the transaction ends.
+    /// Notes that the transaction brings back a deleted image. Its original stays until the
+    /// transaction ends.
     ///
     /// # Errors
     /// [`StoreError::Conflict`] if it is already back, or has expired.
@@ -98,7 +101,8 @@ impl Catalog {
         Ok(())
     }
 
-    /// Lists the ids of up to `limit` records of deleted images that can no longer be restored, after the id `after`.
+    /// Lists the ids of up to `limit` records of deleted images that can no longer be restored,
+    /// after the id `after`.
     pub async fn expired_images(
         &self,
         after: Option<Uuid>,
@@ -147,7 +151,8 @@ impl Catalog {
     }
 }
 
-/// Takes the deletions of `kept` images out of a product's changes, and returns the images that are not back yet.
+/// Takes the deletions of `kept` images out of a product's changes, and returns the images that are
+/// not back yet.
 pub(super) fn take_deletions(
     changes: &mut [Recorded],
     kept: Vec<DeletedImage>,

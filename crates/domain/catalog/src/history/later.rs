@@ -1,7 +1,8 @@
 //! The decisions that were made about a product after an action.
 //!
-//! A product is hidden, published, and hidden again for a recall. It has the status that the first step gave it, but undoing that step must
-//! not publish it. So any later change of a field protects it, unless that change has itself been undone.
+//! A product is hidden, published, and hidden again for a recall. It has the status that the first
+//! step gave it, but undoing that step must not publish it. So any later change of a field protects
+//! it, unless that change has itself been undone.
 
 use std::collections::HashSet;
 
@@ -18,10 +19,12 @@ use crate::Catalog;
 
 /// Largest number of changes in a page.
 const PAGE_SIZE: u32 = 250;
-/// Largest number of pages that are read for one product. For older changes, an undo relies on the values alone.
+/// Largest number of pages that are read for one product. For older changes, an undo relies on the
+/// values alone.
 const MAX_PAGES: usize = 20;
 
-/// A field of the product or of a variant. Each category of the product also counts as a field, `categories.KEY`.
+/// A field of the product or of a variant. Each category of the product also counts as a field,
+/// `categories.KEY`.
 type Field = (Option<Uuid>, String);
 
 /// The later changes of one product.
@@ -112,7 +115,8 @@ impl Catalog {
         Ok(!had_sku)
     }
 
-    /// Goes through a product's changes after a version, newest first, for as long as `visit` returns `true`.
+    /// Goes through a product's changes after a version, newest first, for as long as `visit`
+    /// returns `true`.
     async fn visit_changes(
         &self,
         product: Uuid,

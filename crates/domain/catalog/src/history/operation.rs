@@ -26,24 +26,26 @@ pub struct ActionInput {
     /// Ids of 1 to 25,000 products. An undo can leave them out to revert the whole action.
     #[schema(min_items = 1, max_items = 25_000)]
     pub product_ids: Option<Vec<Uuid>>,
-    /// `previewed_at` of the preview. A product is skipped if the part that would change has been edited after this time. An undo keeps
-    /// later changes anyway.
+    /// `previewed_at` of the preview. A product is skipped if the part that would change has been
+    /// edited after this time. An undo keeps later changes anyway.
     #[schema(value_type = Option<String>, format = DateTime)]
     pub unchanged_since: Option<Timestamp>,
 }
 
-/// An operation on each product, or on all its variants. It must have only the fields of its `type`.
+/// An operation on each product, or on all its variants. It must have only the fields of its
+/// `type`.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BulkOperation {
     /// The type of the operation.
     #[serde(rename = "type")]
     pub kind: OperationType,
-    /// For `set_price` and `add_to_price`: an amount in minor units. A negative one lowers the price.
+    /// For `set_price` and `add_to_price`: an amount in minor units. A negative one lowers the
+    /// price.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub amount: Option<i64>,
-    /// Hundredths of a percent. For `scale_price`, 500 adds 5 % and -500 subtracts it. For `start_sale`, 2000 is 20 % off. Prices are
-    /// rounded half up.
+    /// Hundredths of a percent. For `scale_price`, 500 adds 5 % and -500 subtracts it. For
+    /// `start_sale`, 2000 is 20 % off. Prices are rounded half up.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub basis_points: Option<i64>,
     /// For `start_sale`: its start; by default at once.
@@ -57,8 +59,9 @@ pub struct BulkOperation {
     /// For `set_enabled`: whether the variants are for sale.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub enabled: Option<bool>,
-    /// For the operations on prices and sales, and for `set_enabled`: the key of the market to change instead of the shop. An `amount` is
-    /// then in that market's currency. `add_to_price` and `scale_price` skip converted prices, which would stop following the rate.
+    /// For the operations on prices and sales, and for `set_enabled`: the key of the market to
+    /// change instead of the shop. An `amount` is then in that market's currency. `add_to_price`
+    /// and `scale_price` skip converted prices, which would stop following the rate.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub market: Option<String>,
     /// For `set_status`: the new status.
@@ -71,7 +74,8 @@ pub struct BulkOperation {
     /// For `undo`: the action to revert.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub action_id: Option<Uuid>,
-    /// For `undo`: whether to revert the action's changes of quantities and stock settings too. This requires the scope `stock:write`.
+    /// For `undo`: whether to revert the action's changes of quantities and stock settings too.
+    /// This requires the scope `stock:write`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stock: Option<bool>,
 }
@@ -227,7 +231,8 @@ impl Edit {
         }
     }
 
-    /// Returns the product as it should be. A price can be out of bounds, which preparing the write detects.
+    /// Returns the product as it should be. A price can be out of bounds, which preparing the write
+    /// detects.
     pub(super) fn apply(
         &self,
         product: &Product,

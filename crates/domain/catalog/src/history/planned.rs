@@ -48,7 +48,8 @@ pub(super) struct Obstacle {
 pub enum Step {
     /// Changes or restores a product.
     Write {
-        /// The product as it was read. A deleted one has no variants, and of its fields only the translations.
+        /// The product as it was read. A deleted one has no variants, and of its fields only the
+        /// translations.
         current: Box<Product>,
         /// Its change.
         write: Box<Write>,
@@ -81,8 +82,9 @@ pub struct SkippedChange {
     pub category: Option<String>,
     /// Its name; empty for an unknown product.
     pub name: String,
-    /// The skipped field. Without one, the whole product or category stays as it is, except that an undo hides a product that it
-    /// cannot delete. `stock` stands for all quantities and stock settings of a SKU.
+    /// The skipped field. Without one, the whole product or category stays as it is, except that an
+    /// undo hides a product that it cannot delete. `stock` stands for all quantities and stock
+    /// settings of a SKU.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub field: Option<String>,
@@ -173,7 +175,8 @@ impl Planned {
             || self.stock.iter().any(|undo| !undo.effect.is_empty())
     }
 
-    /// Whether a variant's sale, in the shop or in a market, was set after the action that is undone.
+    /// Whether a variant's sale, in the shop or in a market, was set after the action that is
+    /// undone.
     pub fn has_later_sale(&self, variant: Uuid, market: Option<&str>) -> bool {
         let field = market.map_or("sale".to_owned(), |key| format!("markets.{key}.sale"));
         self.later.is_decided(Some(variant), &field)
@@ -252,8 +255,8 @@ impl Planned {
         self.refuse(SkipReason::Refused, &detail);
     }
 
-    /// Whether a skip's reason can be gone once the task's other products are done. Only an undo, which is safe to repeat, can have
-    /// written other fields.
+    /// Whether a skip's reason can be gone once the task's other products are done. Only an undo,
+    /// which is safe to repeat, can have written other fields.
     pub(super) fn is_refused(&self) -> bool {
         self.skips.iter().any(|skip| {
             matches!(
@@ -285,7 +288,8 @@ impl Planned {
         });
     }
 
-    /// Reports that the product, or the variant that a change has added, is taken off sale because it cannot be deleted.
+    /// Reports that the product, or the variant that a change has added, is taken off sale because
+    /// it cannot be deleted.
     pub(super) fn skip_deletion(&mut self, obstacle: &Obstacle, added: Option<&FieldDiff>) {
         self.skips.push(SkippedChange {
             field: added.map(|diff| diff.field.clone()),
@@ -295,7 +299,8 @@ impl Planned {
         });
     }
 
-    /// Reports that a variant is left out. One report stands for all variants of the product, because most prices may be converted.
+    /// Reports that a variant is left out. One report stands for all variants of the product,
+    /// because most prices may be converted.
     pub(super) fn skip_without_own_price(&mut self, market: &str) {
         if self.skips.is_empty() {
             self.skips.push(SkippedChange {

@@ -158,7 +158,8 @@ fn prices<'a>(
     })
 }
 
-/// Lists the fields of an update, and those of the stock, which can change with a deletion or a restore too.
+/// Lists the fields of an update, and those of the stock, which can change with a deletion or a
+/// restore too.
 fn summarize(change: CatalogChange) -> Vec<PreviewedField> {
     let mut diffs = change.stock;
     if change.subject.kind == ChangeKind::Updated {
@@ -167,7 +168,8 @@ fn summarize(change: CatalogChange) -> Vec<PreviewedField> {
     group(diffs)
 }
 
-/// Keeps the first difference of each field. Added and removed variants stay apart, and so do a product's field and its variants'.
+/// Keeps the first difference of each field. Added and removed variants stay apart, and so do a
+/// product's field and its variants'.
 fn group(diffs: Vec<FieldDiff>) -> Vec<PreviewedField> {
     let is_alike = |one: &FieldDiff, other: &FieldDiff| {
         one.field == other.field

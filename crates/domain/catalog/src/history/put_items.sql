@@ -1,4 +1,5 @@
--- Writes items of the run $1. $2 is a JSON array with the product id, `is_refused` and the skips of each. The last two can be missing.
+-- Writes items of the run $1. $2 is a JSON array with the product id, `is_refused` and the skips of
+-- each. The last two can be missing.
 INSERT INTO stanchion_catalog.run_items (action_id, product_id, is_refused, skips)
 SELECT $1, (value ->> 0)::uuid, coalesce((value ->> 1)::boolean, false), value ->> 2 FROM json_array_elements($2::text::json) --? postgres
 -- Without a WHERE clause, SQLite would read ON as part of a join.

@@ -19,7 +19,8 @@ use crate::row::read_id;
 use crate::sql::{json, statement};
 use crate::{Catalog, CatalogError, Page};
 
-/// Size after which a page ends. One change can be much larger than a typical page, so a number of rows is not enough of a bound.
+/// Size after which a page ends. One change can be much larger than a typical page, so a number of
+/// rows is not enough of a bound.
 pub(super) const PAGE_BYTES: i64 = 256 << 10;
 /// Number at which an action's changes are no longer counted.
 pub(super) const MAX_COUNTED: i64 = 10_000;
@@ -50,7 +51,8 @@ pub struct ActionView {
     pub id: Uuid,
     /// Its kind.
     pub kind: ActionKind,
-    /// Id of the author: `person:ID`, `key:ID`, `token:SUBJECT`, or `command:NAME` for the command line.
+    /// Id of the author: `person:ID`, `key:ID`, `token:SUBJECT`, or `command:NAME` for the command
+    /// line.
     pub author_id: String,
     /// The author's name at that time.
     pub author_name: String,
@@ -59,14 +61,15 @@ pub struct ActionView {
     pub created_at: Timestamp,
     /// Number of products and categories that it has changed. Counting stops at 10,000.
     pub change_count: i64,
-    /// Whether it has changed quantities or stock settings, which an undo with `stock: true` reverts.
+    /// Whether it has changed quantities or stock settings, which an undo with `stock: true`
+    /// reverts.
     pub changes_stock: bool,
     /// One of its changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub example: Option<ChangeSubject>,
-    /// For an edit that has updated `example`, the names of the changed fields, as in a `FieldDiff`. Missing if their old and new values
-    /// exceed 64 KiB.
+    /// For an edit that has updated `example`, the names of the changed fields, as in a
+    /// `FieldDiff`. Missing if their old and new values exceed 64 KiB.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub example_fields: BTreeSet<String>,
     /// The operation of a bulk change or an undo; missing if only a later release knows it.
@@ -295,8 +298,8 @@ impl Catalog {
         Ok((changes, stock, covered))
     }
 
-    /// Reads an action's changes of the first of these sorted products, each product's newest first. Also returns how many of the
-    /// products have fit, at least one.
+    /// Reads an action's changes of the first of these sorted products, each product's newest
+    /// first. Also returns how many of the products have fit, at least one.
     pub(super) async fn recorded(
         &self,
         action: Uuid,
@@ -344,7 +347,8 @@ impl ActionView {
         })
     }
 
-    /// Adds a change of the stock to its product's newest entry, or as an entry of its own. The entries are sorted by product.
+    /// Adds a change of the stock to its product's newest entry, or as an entry of its own. The
+    /// entries are sorted by product.
     fn add_stock(&self, entries: &mut Vec<HistoryEntry>, recorded: RecordedStock) {
         let id = recorded.change.product_id;
         let product_of = |entry: &HistoryEntry| entry.change.subject.product_id;

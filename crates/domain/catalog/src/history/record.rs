@@ -33,7 +33,8 @@ pub(crate) struct Record {
     kind: ChangeKind,
     category: Option<String>,
     name: String,
-    /// The [`Diff`] as JSON. It is serialized before the transaction begins, because SQLite has only one writer.
+    /// The [`Diff`] as JSON. It is serialized before the transaction begins, because SQLite has
+    /// only one writer.
     diff: Private<String>,
 }
 
@@ -149,10 +150,11 @@ impl Catalog {
     }
 }
 
-/// Returns the id that stands for a category within an action, because an undo goes through the action by product id.
+/// Returns the id that stands for a category within an action, because an undo goes through the
+/// action by product id.
 ///
-/// That is usually the nil UUID. But one upload can translate many categories, so a change of translations
-/// alone gets an id from the key, far below those of products.
+/// That is usually the nil UUID. But one upload can translate many categories, so a change of
+/// translations alone gets an id from the key, far below those of products.
 fn category_id(key: &str, diff: &Diff) -> Uuid {
     if diff
         .fields

@@ -1,11 +1,13 @@
 //! The progress of bulk changes and undos.
 //!
-//! "Raise all prices by 10 %" must reach each product exactly once, even if a server crashes or two servers work on it. So a run goes
-//! through its products in the order of their ids, and the transaction that writes some of them first moves the run's position past them.
-//! It does so only from the position that the server has read. No lease is needed: a server that is late rolls back.
+//! "Raise all prices by 10 %" must reach each product exactly once, even if a server crashes or two
+//! servers work on it. So a run goes through its products in the order of their ids, and the
+//! transaction that writes some of them first moves the run's position past them. It does so only
+//! from the position that the server has read. No lease is needed: a server that is late rolls
+//! back.
 //!
-//! Products can depend on each other. A component cannot be deleted before its bundle, for example. Those that were refused therefore get
-//! a second pass at the end.
+//! Products can depend on each other. A component cannot be deleted before its bundle, for example.
+//! Those that were refused therefore get a second pass at the end.
 
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Author, Timestamp, Uuid};
@@ -21,7 +23,8 @@ use crate::{Catalog, CatalogError, FieldError};
 
 /// Largest number of product ids in a request. They fit into a body of 1 MiB.
 pub const MAX_SELECTED: usize = 25_000;
-/// Number of unfinished runs from which an author cannot start another. Concurrent requests can exceed it.
+/// Number of unfinished runs from which an author cannot start another. Concurrent requests can
+/// exceed it.
 const MAX_RUNS_PER_AUTHOR: usize = 10;
 /// Largest number of products in a batch.
 const BATCH_SIZE: u32 = 100;
@@ -72,7 +75,8 @@ pub(crate) static CANCEL: Statement = statement(
 
 /// A bulk change or an undo, without its products.
 ///
-/// A field from a later release could narrow the task, so a server that does not know all fields must not run it.
+/// A field from a later release could narrow the task, so a server that does not know all fields
+/// must not run it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Task {
@@ -122,10 +126,12 @@ impl Task {
 }
 
 impl Catalog {
-    /// Checks a request. `can_write_off` says whether its author may delete products that have units.
+    /// Checks a request. `can_write_off` says whether its author may delete products that have
+    /// units.
     ///
     /// # Errors
-    /// [`CatalogError::Invalid`], or [`CatalogError::ActionRunning`] for the undo of an unfinished run.
+    /// [`CatalogError::Invalid`], or [`CatalogError::ActionRunning`] for the undo of an unfinished
+    /// run.
     pub async fn select(
         &self,
         input: ActionInput,
@@ -257,10 +263,12 @@ impl Catalog {
         found.pop().ok_or(CatalogError::NotFound)
     }
 
-    /// Ends a run early, and returns its action. A batch that is being written commits first, and later ones cannot advance the run.
+    /// Ends a run early, and returns its action. A batch that is being written commits first, and
+    /// later ones cannot advance the run.
     ///
     /// # Errors
-    /// [`CatalogError::NotFound`] if the action is missing, or is neither a bulk change nor an undo.
+    /// [`CatalogError::NotFound`] if the action is missing, or is neither a bulk change nor an
+    /// undo.
     pub async fn cancel_run(&self, id: Uuid, author: Author) -> Result<ActionView, CatalogError> {
         let cancel = CANCEL.query().bind(id).bind(author.name);
         cancel.execute(&self.store).await?;
@@ -271,7 +279,8 @@ impl Catalog {
         Ok(action)
     }
 
-    /// Lists up to 1,000 unfinished runs, oldest first. One whose task only a later release knows is left to that release.
+    /// Lists up to 1,000 unfinished runs, oldest first. One whose task only a later release knows
+    /// is left to that release.
     pub async fn unfinished_runs(&self) -> Result<Vec<Run>, StoreError> {
         let runs = UNFINISHED.query().read(&self.store, read_run).await?;
         Ok(runs.into_iter().flatten().collect())
@@ -292,8 +301,9 @@ impl Catalog {
         query.read(&self.store, read_id).await
     }
 
-    /// Moves a run past its next products and stores their skips, or ends its pass if there are none. The caller must apply their steps in
-    /// the same transaction. Returns the run at its new position.
+    /// Moves a run past its next products and stores their skips, or ends its pass if there are
+    /// none. The caller must apply their steps in the same transaction. Returns the run at its new
+    /// position.
     ///
     /// # Errors
     /// [`StoreError::Conflict`] if the run has already moved on or was canceled.

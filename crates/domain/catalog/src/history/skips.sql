@@ -1,4 +1,5 @@
--- Reads the skips of up to $4 products of the action $1, from the product $2 on. The result ends once it has $3 bytes.
+-- Reads the skips of up to $4 products of the action $1, from the product $2 on. The result ends
+-- once it has $3 bytes.
 SELECT product_id, skips, found
 FROM (
     SELECT *, count(*) OVER () AS found, sum(octet_length(skips)) OVER (ORDER BY product_id) - octet_length(skips) AS earlier_bytes

@@ -1,4 +1,5 @@
-//! The changes that actions make to the stock. The catalog only keeps them: its caller describes them, and decides whether one can be undone.
+//! The changes that actions make to the stock. The catalog only keeps them: its caller describes
+//! them, and decides whether one can be undone.
 
 use std::collections::BTreeMap;
 
@@ -49,7 +50,8 @@ pub struct LedgerPosition {
     pub epoch: i64,
     /// The version of its stock.
     pub version: i64,
-    /// The time after which another count replaces the change; `None` if the change does not concern the shelf.
+    /// The time after which another count replaces the change; `None` if the change does not
+    /// concern the shelf.
     pub counted_at: Option<Timestamp>,
 }
 
@@ -85,7 +87,8 @@ pub(super) struct RecordedStock {
 }
 
 impl Catalog {
-    /// Records changes of the stock in the transaction that makes them, if this handle has an action.
+    /// Records changes of the stock in the transaction that makes them, if this handle has an
+    /// action.
     pub async fn record_stock(
         &self,
         tx: &mut Tx,
@@ -121,7 +124,8 @@ impl Catalog {
         Ok(())
     }
 
-    /// Notes that this handle's action reverts a change of the stock. The caller must move the stock in the same transaction.
+    /// Notes that this handle's action reverts a change of the stock. The caller must move the
+    /// stock in the same transaction.
     ///
     /// # Errors
     /// [`StoreError::Conflict`] if another undo has reverted it already.
@@ -150,7 +154,8 @@ impl Catalog {
     }
 }
 
-/// Joins an action's changes of one product's stock by SKU, and leaves out those that are undone. `changes` are those of the product itself.
+/// Joins an action's changes of one product's stock by SKU, and leaves out those that are undone.
+/// `changes` are those of the product itself.
 pub(super) fn pending_undos(
     action_id: Uuid,
     stock: &[RecordedStock],

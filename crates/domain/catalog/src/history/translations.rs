@@ -1,6 +1,7 @@
 //! Translations in the history, where each text is a field such as `translations.fr.name`.
 //!
-//! Its value includes the hash of the original. An undo thus brings an outdated text back as outdated, and can also revert a confirmation.
+//! Its value includes the hash of the original. An undo thus brings an outdated text back as
+//! outdated, and can also revert a confirmation.
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;

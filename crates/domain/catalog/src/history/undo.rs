@@ -1,8 +1,9 @@
 //! Reverts recorded values, without I/O.
 //!
-//! Suppose that an action has changed a price from 660 to 10. If the price is still 10, it becomes 660 again. If it is 660, someone has
-//! already corrected it, so a repeated undo does nothing. Any other price is a later decision, which is kept and reported. So is a price
-//! of 10 that someone has [set again](super::later).
+//! Suppose that an action has changed a price from 660 to 10. If the price is still 10, it becomes
+//! 660 again. If it is 660, someone has already corrected it, so a repeated undo does nothing. Any
+//! other price is a later decision, which is kept and reported. So is a price of 10 that someone
+//! has [set again](super::later).
 
 use std::collections::{HashMap, HashSet};
 use std::mem::take;
@@ -36,8 +37,8 @@ fn field_names<T: PartialSchema>() -> HashSet<String> {
     fields.keys().cloned().collect()
 }
 
-/// Removes and reports the parts of a product's change that no write can revert: images that it has added or edited, and fields
-/// that only a later release knows.
+/// Removes and reports the parts of a product's change that no write can revert: images that it has
+/// added or edited, and fields that only a later release knows.
 pub(super) fn skip_irreversible(diff: &mut Diff, planned: &mut Planned) {
     diff.fields.retain_mut(|diff| {
         if diff.field == VARIANT {
@@ -62,8 +63,9 @@ pub(super) fn skip_irreversible(diff: &mut Diff, planned: &mut Planned) {
     });
 }
 
-/// Joins an action's consecutive changes of one field, which are given newest first. If an import has changed a price from 660 to 600 and
-/// then to 10, a current price of 600 is a later decision, and not a step of that import.
+/// Joins an action's consecutive changes of one field, which are given newest first. If an import
+/// has changed a price from 660 to 600 and then to 10, a current price of 600 is a later decision,
+/// and not a step of that import.
 ///
 /// Creations and descriptions stay in their own changes, because they are reverted as a whole.
 pub(super) fn join_repeated_fields(changes: &mut [Recorded]) {
@@ -109,7 +111,8 @@ pub(super) fn restore(id: Uuid, diff: &Diff) -> Result<ProductInput, CatalogErro
     })
 }
 
-/// Reverts one update of a product. A variant whose SKU has an `obstacle` is disabled instead of removed.
+/// Reverts one update of a product. A variant whose SKU has an `obstacle` is disabled instead of
+/// removed.
 pub(super) fn revert_product(
     input: &mut ProductInput,
     diff: &Diff,
@@ -189,7 +192,8 @@ pub(super) fn revert_category(
     if kind == ChangeKind::Updated && current.is_none() {
         return planned.skip(SkipReason::Missing);
     }
-    // A product that names a deleted category creates it again, also if an undo restores that product. Nobody has chosen those values.
+    // A product that names a deleted category creates it again, also if an undo restores that
+    // product. Nobody has chosen those values.
     let is_replaceable = kind == ChangeKind::Deleted && current.is_some_and(is_automatic);
     let start = if is_replaceable {
         Values::new()
@@ -242,8 +246,9 @@ fn has_changed(values: &Values, diff: &FieldDiff, later: &Later) -> bool {
         && (*value != diff.after || later.is_decided(diff.variant_id, &diff.field))
 }
 
-/// Reverts a change of a product's categories although others have been added or removed since. Returns `None` for any other field, and if
-/// a later change concerns the same categories or has chosen another main one.
+/// Reverts a change of a product's categories although others have been added or removed since.
+/// Returns `None` for any other field, and if a later change concerns the same categories or has
+/// chosen another main one.
 fn revert_categories(values: &Values, diff: &FieldDiff, later: &Later) -> Option<Value> {
     if diff.field != CATEGORIES {
         return None;

@@ -1,6 +1,7 @@
 //! Tells which actions have been undone.
 //!
-//! Nothing is stored for this. An undo's task names its action, so the undos of earlier releases count too.
+//! Nothing is stored for this. An undo's task names its action, so the undos of earlier releases
+//! count too.
 
 use serde::Serialize;
 use stanchion_kernel::Uuid;
@@ -18,12 +19,14 @@ pub(crate) static UNDOS: Statement = statement("history_undos", include_str!("un
 pub(crate) static PRODUCT_UNDOS: Statement =
     statement("history_undos", include_str!("undone_product.sql"));
 
-/// The undo that has reverted a change. It must be among the shop's latest 1,000, and must not have been undone completely itself.
+/// The undo that has reverted a change. It must be among the shop's latest 1,000, and must not have
+/// been undone completely itself.
 #[derive(Clone, Copy, Debug, Serialize, ToSchema)]
 pub struct Undone {
     /// Id of the undo.
     pub action_id: Uuid,
-    /// `false` if it has left out some products, fields or quantities, so that another undo may revert more.
+    /// `false` if it has left out some products, fields or quantities, so that another undo may
+    /// revert more.
     pub completely: bool,
 }
 

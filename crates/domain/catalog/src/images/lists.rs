@@ -1,4 +1,5 @@
-//! The images that imports have listed for each product. No write here gives a product a new revision.
+//! The images that imports have listed for each product. No write here gives a product a new
+//! revision.
 
 use std::collections::HashMap;
 
@@ -73,7 +74,8 @@ impl Catalog {
         execute(tx, query).await
     }
 
-    /// Stores [`ImageList::applied`] of a product that has a list. The caller has locked the product.
+    /// Stores [`ImageList::applied`] of a product that has a list. The caller has locked the
+    /// product.
     pub async fn put_applied(&self, tx: &mut Tx, list: &ImageList) -> Result<(), CatalogError> {
         let query = Query::new("image_list_applied", PUT_APPLIED)
             .bind(list.product)

@@ -9,7 +9,8 @@ use crate::CatalogError;
 use crate::event::IMAGE_TOPIC;
 use crate::model::{ImageEdit, ImageState, InboxOrigin, Original, Product, StoredImage};
 
-/// The images of a locked product. No change is stored until [`Catalog::save_images`](crate::Catalog::save_images).
+/// The images of a locked product. No change is stored until
+/// [`Catalog::save_images`](crate::Catalog::save_images).
 #[derive(Debug)]
 pub struct LockedImages {
     /// The images as they should be, in any order.
@@ -18,7 +19,8 @@ pub struct LockedImages {
     stored: BTreeMap<Uuid, StoredImage>,
     /// The `image_ids` of each variant.
     links: BTreeMap<Uuid, Vec<Uuid>>,
-    /// The images that were edited on purpose. Those that only make room for them get no entry in the change feed.
+    /// The images that were edited on purpose. Those that only make room for them get no entry in
+    /// the change feed.
     edited: BTreeSet<Uuid>,
 }
 
@@ -52,12 +54,14 @@ impl LockedImages {
         found.ok_or(CatalogError::NotFound)
     }
 
-    /// Adds a pending image after the others, and returns it. If the product has the same bytes already, it returns that image instead.
+    /// Adds a pending image after the others, and returns it. If the product has the same bytes
+    /// already, it returns that image instead.
     pub fn add(&mut self, id: Uuid, original: Original, is_listed: bool) -> &mut StoredImage {
         let is_same = |image: &StoredImage| image.original.content_hash == original.content_hash;
         if let Some(index) = self.images.iter().position(is_same) {
             let known = &mut self.images[index];
-            // An upload takes a downloaded image over, so that no import removes it. A listed image follows its URL.
+            // An upload takes a downloaded image over, so that no import removes it. A listed image
+            // follows its URL.
             known.is_listed &= is_listed;
             if known.is_listed {
                 known.original.source = original.source;
@@ -88,7 +92,8 @@ impl LockedImages {
         edit.apply(&mut self.images, id)
     }
 
-    /// Removes an image. Its variants are not rewritten, because reads drop the ids of missing images.
+    /// Removes an image. Its variants are not rewritten, because reads drop the ids of missing
+    /// images.
     pub fn remove(&mut self, id: Uuid) {
         self.images.retain(|image| image.id != id);
     }
@@ -152,7 +157,8 @@ impl LockedImages {
         self.images.len() != self.stored.len() || self.images.iter().any(has_changed)
     }
 
-    /// Returns the entries for the images that were removed, settled or edited. A new image has none while it is pending.
+    /// Returns the entries for the images that were removed, settled or edited. A new image has
+    /// none while it is pending.
     pub(super) fn feed_entries(&self, version: i64) -> Vec<Change> {
         let entry = |id: Uuid, kind: Kind, state: Option<ImageState>| Change {
             topic: IMAGE_TOPIC.into(),

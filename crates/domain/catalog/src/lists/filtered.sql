@@ -1,6 +1,7 @@
--- Finds the products that match the filters, and sorts them. `MATERIALIZED` keeps the planner from walking an index of the whole catalog.
--- Ids, slugs or SKUs leave at most 200 products, whose `categories` are then checked. Without them,
--- the search starts at the `members` of the categories.
+-- Finds the products that match the filters, and sorts them. `MATERIALIZED` keeps the planner from
+-- walking an index of the whole catalog. Ids, slugs or SKUs leave at most 200 products, whose
+-- `categories` are then checked. Without them, the search starts at the `members` of the
+-- categories.
 WITH RECURSIVE tree (key) AS (
     SELECT key FROM stanchion_catalog.categories WHERE key {in texts $9}
     UNION

@@ -1,4 +1,5 @@
--- Finds which of the ids $1, the slugs $2 and the SKUs $3 exist. With $4, the SKU of a disabled variant does not.
+-- Finds which of the ids $1, the slugs $2 and the SKUs $3 exist. With $4, the SKU of a disabled
+-- variant does not.
 SELECT 'id' AS kind, id, '' AS name, listing FROM stanchion_catalog.products WHERE id {in ids $1}
 UNION ALL
 SELECT 'slug', id, slug, listing FROM stanchion_catalog.products WHERE slug {in texts $2}

@@ -1,5 +1,6 @@
--- Finds the newest products of the categories $9 and of their descendants. The memberships are ordered
--- by age, so a page of each category is enough. `ANY` and the order force their index, as in `all.sql`.
+-- Finds the newest products of the categories $9 and of their descendants. The memberships are
+-- ordered by age, so a page of each category is enough. `ANY` and the order force their index, as
+-- in `all.sql`.
 WITH RECURSIVE tree (key) AS (
     SELECT key FROM stanchion_catalog.categories WHERE key {in texts $9}
     UNION

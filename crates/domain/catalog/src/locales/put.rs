@@ -38,10 +38,12 @@ pub struct SavedLocale {
 }
 
 impl Catalog {
-    /// Creates or changes a locale, and announces that in the change feed. An edit that changes nothing keeps the version.
+    /// Creates or changes a locale, and announces that in the change feed. An edit that changes
+    /// nothing keeps the version.
     ///
     /// # Errors
-    /// [`CatalogError::Invalid`], [`CatalogError::VersionRequired`] or [`CatalogError::VersionChanged`].
+    /// [`CatalogError::Invalid`], [`CatalogError::VersionRequired`] or
+    /// [`CatalogError::VersionChanged`].
     pub async fn put_locale(
         &self,
         tag: &LanguageTag,

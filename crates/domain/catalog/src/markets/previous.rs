@@ -7,7 +7,8 @@ use super::{Markets, read_fields};
 use crate::sql::statement;
 use crate::{Catalog, Market, PreviousMarket};
 
-/// Number of previous versions that count. That is five years of daily rates, or 83 days of hourly ones.
+/// Number of previous versions that count. That is five years of daily rates, or 83 days of hourly
+/// ones.
 const MAX_PREVIOUS_VERSIONS: i64 = 2_000;
 
 static PREVIOUS: Statement = statement(
@@ -18,7 +19,8 @@ static PREVIOUS: Statement = statement(
 );
 
 impl Catalog {
-    /// Like [`Catalog::markets`], with the [previous values](Market::previous) that prior prices need.
+    /// Like [`Catalog::markets`], with the [previous values](Market::previous) that prior prices
+    /// need.
     pub async fn markets_with_previous_values(&self) -> Result<Markets, StoreError> {
         let current = self.markets().await?;
         let mut markets = Vec::new();
@@ -28,7 +30,8 @@ impl Catalog {
         Ok(markets.into_iter().collect())
     }
 
-    /// Returns a market with its [previous values](Market::previous). They never change, so they need no common snapshot with it.
+    /// Returns a market with its [previous values](Market::previous). They never change, so they
+    /// need no common snapshot with it.
     pub async fn with_previous_values(&self, market: &Market) -> Result<Market, StoreError> {
         let mut market = market.clone();
         if market.version > 1 {

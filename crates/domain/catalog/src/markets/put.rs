@@ -1,4 +1,5 @@
-//! Creates and changes a market. One write reprices the whole catalog there and has no undo, so it is checked for typos first.
+//! Creates and changes a market. One write reprices the whole catalog there and has no undo, so it
+//! is checked for typos first.
 
 use serde_json::{Map, Value, json};
 use stanchion_store::feed::{self, Change, Kind};
@@ -19,7 +20,8 @@ const MAX_RATE_CHANGE: u8 = 20;
 
 const LOCK: &str = "SELECT 1 FROM stanchion_catalog.markets WHERE key = $1
     FOR UPDATE";
-/// This reads all variants. An index would slow down every change of a price, for a query that runs about once a day.
+/// This reads all variants. An index would slow down every change of a price, for a query that runs
+/// about once a day.
 const HIGHEST_PRICE: &str =
     "SELECT sku, regular_price FROM stanchion_catalog.variants ORDER BY regular_price DESC LIMIT 1";
 const KEEP_PREVIOUS: &str = include_str!("keep_previous.sql");
@@ -28,8 +30,8 @@ const SAVE: &str = include_str!("save.sql");
 /// A change of a market.
 #[derive(Clone, Debug, Default)]
 pub struct MarketEdit {
-    /// New values for [`MarketFields`]. A missing field keeps its value, so that a daily rate cannot unpublish the market, and `null`
-    /// resets one.
+    /// New values for [`MarketFields`]. A missing field keeps its value, so that a daily rate
+    /// cannot unpublish the market, and `null` resets one.
     pub fields: Map<String, Value>,
     /// The version that the caller has read; `None` to create the market.
     pub version: Option<i64>,
@@ -47,12 +49,13 @@ pub struct SavedMarket {
 }
 
 impl Catalog {
-    /// Creates or changes a market, and announces that in the change feed. An edit that changes nothing keeps the version.
-    /// Otherwise the statements `if_changed` run last in its transaction, such as the insert of an audit entry.
+    /// Creates or changes a market, and announces that in the change feed. An edit that changes
+    /// nothing keeps the version. Otherwise the statements `if_changed` run last in its
+    /// transaction, such as the insert of an audit entry.
     ///
     /// # Errors
-    /// [`CatalogError::Invalid`], [`CatalogError::VersionRequired`], [`CatalogError::VersionChanged`] or
-    /// [`CatalogError::RateChangeTooLarge`].
+    /// [`CatalogError::Invalid`], [`CatalogError::VersionRequired`],
+    /// [`CatalogError::VersionChanged`] or [`CatalogError::RateChangeTooLarge`].
     pub async fn put_market(
         &self,
         key: &str,

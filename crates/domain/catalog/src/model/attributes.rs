@@ -6,13 +6,16 @@ use serde::de::{self, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
-/// Properties of a product or a variant, sorted by name. A value is a string, a number, a boolean, or an array of up to 64 of these.
+/// Properties of a product or a variant, sorted by name. A value is a string, a number, a boolean,
+/// or an array of up to 64 of these.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, ToSchema)]
-// The values have no schema, because generated clients for Java and Python fail on unions with arrays.
+// The values have no schema, because generated clients for Java and Python fail on unions with
+// arrays.
 #[schema(value_type = BTreeMap<String, Value>, example = json!({"color": "moss", "weight_g": 420}))]
 pub struct Attributes(pub(crate) BTreeMap<String, AttributeValue>);
 
-/// A value that only callers with `catalog:write` may see. Its `Debug` output is empty, so that it cannot reach a log.
+/// A value that only callers with `catalog:write` may see. Its `Debug` output is empty, so that it
+/// cannot reach a log.
 #[derive(Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Private<T>(pub T);
@@ -54,7 +57,8 @@ pub enum AttributeValue {
     Many(Vec<Scalar>),
 }
 
-/// A string, a number or a boolean. Numbers without a fraction are integers, so that each number has one text form.
+/// A string, a number or a boolean. Numbers without a fraction are integers, so that each number
+/// has one text form.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(untagged)]
 pub enum Scalar {

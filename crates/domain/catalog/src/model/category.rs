@@ -28,7 +28,8 @@ pub struct Category {
     /// Summary of the category's page for search engines.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seo_description: Option<String>,
-    /// Whether a storefront should show the category in its menu. It has no effect on lists and filters.
+    /// Whether a storefront should show the category in its menu. It has no effect on lists and
+    /// filters.
     pub in_menu: bool,
     /// Ids of the products that `sort=featured` puts first, in order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -65,10 +66,12 @@ pub struct CategoryLink {
 pub struct CategoryInput {
     /// Name for menus and headings, 1 to 200 characters. The default is the last part of the key.
     pub name: Option<String>,
-    /// Unique name for URLs: up to 200 lower-case letters of any script, digits and hyphens. The default is derived from the key.
-    /// The category's last 20 slugs keep working until another category takes them.
+    /// Unique name for URLs: up to 200 lower-case letters of any script, digits and hyphens. The
+    /// default is derived from the key. The category's last 20 slugs keep working until another
+    /// category takes them.
     pub slug: Option<String>,
-    /// Key of the parent, or `null` for the top level. The default is the key without its last part.
+    /// Key of the parent, or `null` for the top level. The default is the key without its last
+    /// part.
     pub parent: Option<String>,
     /// Order among the categories with the same parent, 0 (the default) to 1,000,000.
     pub position: Option<i64>,
@@ -83,8 +86,8 @@ pub struct CategoryInput {
     /// Ids of up to 500 products that a listing shows first, in this order.
     #[schema(max_items = 500)]
     pub featured: Option<Vec<Uuid>>,
-    /// A rule that adds products, or `null` to remove it. It replaces the old rule as a whole, and makes the category and its ancestors
-    /// public even while they are empty.
+    /// A rule that adds products, or `null` to remove it. It replaces the old rule as a whole, and
+    /// makes the category and its ancestors public even while they are empty.
     pub rule: Option<CategoryRule>,
 }
 

@@ -1,4 +1,5 @@
-//! Checks that several fields share. Each adds its findings to a list, so that a response names all invalid fields.
+//! Checks that several fields share. Each adds its findings to a list, so that a response names all
+//! invalid fields.
 
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::Uuid;
@@ -71,7 +72,8 @@ pub fn is_slug(text: &str) -> bool {
         && Uuid::try_parse(text).is_err()
 }
 
-/// Normalizes a SKU to Unicode NFC, the form in which it is stored. `Ü` is then the same SKU with one code point or two.
+/// Normalizes a SKU to Unicode NFC, the form in which it is stored. `Ü` is then the same SKU with
+/// one code point or two.
 pub fn normalize_sku(sku: String) -> String {
     if sku.is_ascii() {
         sku
@@ -130,7 +132,8 @@ pub(crate) fn check_line(
     }
 }
 
-/// Checks a line that becomes a segment of URLs. Clients resolve `.` and `..` before they send a request, even if they are encoded.
+/// Checks a line that becomes a segment of URLs. Clients resolve `.` and `..` before they send a
+/// request, even if they are encoded.
 pub(crate) fn check_identifier(
     errors: &mut Vec<FieldError>,
     pointer: &str,

@@ -18,8 +18,8 @@ pub enum TextOwner {
 }
 
 impl Texts {
-    /// Sanitizes HTML that is not the `stored` one, derives a missing description from it, and returns the invalid fields. An empty
-    /// description counts as untranslated.
+    /// Sanitizes HTML that is not the `stored` one, derives a missing description from it, and
+    /// returns the invalid fields. An empty description counts as untranslated.
     pub fn check(&mut self, owner: TextOwner, stored: Option<&Self>) -> Vec<FieldError> {
         let mut errors = Vec::new();
         let mut text = self.description.take().unwrap_or_default();
@@ -55,7 +55,8 @@ impl Texts {
             ),
         ] {
             if let Some(line) = line {
-                // Translation services often leave a space at the end, which is no reason to reject a product.
+                // Translation services often leave a space at the end, which is no reason to reject
+                // a product.
                 *line = line.trim().to_owned();
                 check_line(&mut errors, pointer, line, max_length);
             }
@@ -101,7 +102,8 @@ pub(crate) fn translated_bytes(translations: &Translations) -> usize {
         .sum()
 }
 
-/// Checks both forms of a product's description. It sanitizes HTML that is not the stored one, and derives an empty text from it.
+/// Checks both forms of a product's description. It sanitizes HTML that is not the stored one, and
+/// derives an empty text from it.
 pub(super) fn check_description(
     errors: &mut Vec<FieldError>,
     text: &mut String,

@@ -37,7 +37,8 @@ pub fn decimals(code: &str) -> u32 {
     }
 }
 
-/// Writes an amount in minor units, which is not negative, as a decimal number: 1900 is `19.00` in EUR and `1900` in JPY.
+/// Writes an amount in minor units, which is not negative, as a decimal number: 1900 is `19.00` in
+/// EUR and `1900` in JPY.
 pub fn decimal(amount: i64, code: &str) -> String {
     let decimals = decimals(code);
     let unit = 10_i64.pow(decimals);
@@ -47,7 +48,8 @@ pub fn decimal(amount: i64, code: &str) -> String {
     }
 }
 
-/// Checks the currency that a new product has `stated` against that of the `shop`. At least one of them is needed.
+/// Checks the currency that a new product has `stated` against that of the `shop`. At least one of
+/// them is needed.
 ///
 /// # Errors
 /// [`CatalogError::Invalid`] for the field `/currency`.

@@ -23,17 +23,19 @@ static SANITIZER: LazyLock<ammonia::Builder<'static>> = LazyLock::new(|| {
 });
 
 thread_local! {
-    /// The last input and its result. The variants of a product follow each other, and have the same description.
+    /// The last input and its result. The variants of a product follow each other, and have the
+    /// same description.
     static LAST: RefCell<(String, String)> = RefCell::default();
 }
 
-/// Keeps only markup that cannot run a script, load a frame or style the page. Sanitizing the result again does not change it. Returns
-/// `None` for more than [`MAX_TAGS`] tags.
+/// Keeps only markup that cannot run a script, load a frame or style the page. Sanitizing the
+/// result again does not change it. Returns `None` for more than [`MAX_TAGS`] tags.
 pub fn sanitize(html: &str) -> Option<String> {
     LAST.with_borrow_mut(|(input, output)| {
         if html != input && html != output {
             let mut clean = html.replace(|c: char| c.is_control() && !matches!(c, '\n' | '\t'), "");
-            // Removing an element can leave a nesting that the parser repairs only in the next pass.
+            // Removing an element can leave a nesting that the parser repairs only in the next
+            // pass.
             for _ in 0..MAX_PASSES {
                 if clean.matches('<').count() > MAX_TAGS {
                     return None;
@@ -86,7 +88,8 @@ pub(crate) fn from_text(text: &str) -> String {
         .collect()
 }
 
-/// Converts HTML to text with a line for each block. With `keeps_lines`, its line breaks end a line too.
+/// Converts HTML to text with a line for each block. With `keeps_lines`, its line breaks end a line
+/// too.
 pub fn to_text(html: &str, keeps_lines: bool) -> String {
     let mut text = String::new();
     let mut is_hidden = false;
@@ -151,7 +154,8 @@ mod tests {
             assert_eq!(sanitize(html).as_deref(), Some(expected));
             assert_eq!(SANITIZER.clean(expected).to_string(), expected);
         }
-        // The end tags that the parser adds count too. Paragraphs do not nest, so they are parsed much faster.
+        // The end tags that the parser adds count too. Paragraphs do not nest, so they are parsed
+        // much faster.
         let unclosed = small_or_large("<p>", "<div>");
         assert_eq!(sanitize(&unclosed.repeat(MAX_TAGS)), None);
     }

@@ -29,8 +29,9 @@ pub struct Image {
     pub width: i64,
     /// Height of the original in pixels, after rotating it upright.
     pub height: i64,
-    /// URL of the largest JPEG or PNG rendition, or of the largest rendition if there is neither. It is missing while the image has no
-    /// renditions, and is relative to the server unless `media.public_url` is set.
+    /// URL of the largest JPEG or PNG rendition, or of the largest rendition if there is neither.
+    /// It is missing while the image has no renditions, and is relative to the server unless
+    /// `media.public_url` is set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
     /// Available sizes and formats.
@@ -84,7 +85,8 @@ impl Image {
         }
     }
 
-    /// Derives `url` from the renditions. JPEG and PNG are preferred, because emails, product feeds and link previews all accept them.
+    /// Derives `url` from the renditions. JPEG and PNG are preferred, because emails, product feeds
+    /// and link previews all accept them.
     pub(crate) fn with_url(mut self) -> Self {
         let best = self.renditions.iter().max_by_key(|rendition| {
             let is_widely_supported = matches!(rendition.format.as_str(), "jpeg" | "png");
@@ -120,7 +122,8 @@ pub struct StoredImage {
     pub original: Original,
     /// Renditions with relative URLs.
     pub renditions: Vec<Rendition>,
-    /// Whether it belongs to the [`ImageList`] of its product, so that a later import can remove it.
+    /// Whether it belongs to the [`ImageList`] of its product, so that a later import can remove
+    /// it.
     pub is_listed: bool,
     /// Its files in the inbox.
     pub inbox: InboxOrigin,
@@ -139,7 +142,8 @@ pub struct Original {
     pub width: i64,
     /// Height in pixels when it is upright, more than 0.
     pub height: i64,
-    /// The [`ListedImage::source`] of a downloaded image, or a hash of a file from the inbox; `None` for an upload.
+    /// The [`ListedImage::source`] of a downloaded image, or a hash of a file from the inbox;
+    /// `None` for an upload.
     pub source: Option<String>,
 }
 
@@ -170,7 +174,8 @@ impl ImageList {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct AppliedList {
-    /// The image with the bytes of each downloaded source. Several sources can have the same image, and a client may have deleted it.
+    /// The image with the bytes of each downloaded source. Several sources can have the same image,
+    /// and a client may have deleted it.
     pub downloaded: BTreeMap<String, Uuid>,
     /// The pairs of a variant and an image that jobs have linked. A client may have undone that.
     pub links: BTreeSet<(Uuid, Uuid)>,
@@ -188,7 +193,8 @@ pub struct ListedImage {
     pub variants: BTreeSet<Uuid>,
     /// The latest job that downloads it.
     pub job: Option<Uuid>,
-    /// Whether the first list of the product had this file already, so that it is no replacement for another file.
+    /// Whether the first list of the product had this file already, so that it is no replacement
+    /// for another file.
     pub is_initial: bool,
 }
 
@@ -201,9 +207,11 @@ pub struct ImportedImages {
     pub waiting: u64,
     /// Images in the file whose last download failed or was cancelled. The import retries them.
     pub failed: u64,
-    /// Images from earlier imports that a job now removes, and images in the file that a client has deleted.
+    /// Images from earlier imports that a job now removes, and images in the file that a client has
+    /// deleted.
     pub removed: u64,
-    /// Images from earlier imports that are no longer in the file. They stay until their replacements are ready.
+    /// Images from earlier imports that are no longer in the file. They stay until their
+    /// replacements are ready.
     pub kept: u64,
 }
 
@@ -231,7 +239,8 @@ pub struct ImagePatch {
     /// Alternative text, at most 1,000 characters; `null` removes it.
     #[schema(max_length = 1_000)]
     pub alt: Option<String>,
-    /// Position, 0 to 1,000,000. If another image has it, the images between the old and the new position move by one.
+    /// Position, 0 to 1,000,000. If another image has it, the images between the old and the new
+    /// position move by one.
     #[schema(minimum = 0, maximum = 1_000_000)]
     pub position: Option<i64>,
 }
@@ -253,8 +262,8 @@ impl ImageEdit {
         Ok(Self { has_alt, fields })
     }
 
-    /// Creates an edit that gives an image the position and the text of a place, also if that has none. The position can be beyond those
-    /// that clients may choose.
+    /// Creates an edit that gives an image the position and the text of a place, also if that has
+    /// none. The position can be beyond those that clients may choose.
     pub fn moving_to(place: &super::InboxPlace) -> Self {
         let alt = place.alt.clone();
         let position = Some(place.position);
@@ -283,7 +292,8 @@ impl ImageEdit {
 
     /// Applies the edit to the image `id` among those of its product.
     ///
-    /// A free position moves no other image, so that imports give the same order whichever of them finishes first.
+    /// A free position moves no other image, so that imports give the same order whichever of them
+    /// finishes first.
     pub(crate) fn apply(&self, images: &mut [StoredImage], id: Uuid) -> Result<(), CatalogError> {
         let edited = images.iter().find(|image| image.id == id);
         let from = edited.ok_or(CatalogError::NotFound)?.position;

@@ -2,7 +2,8 @@
 
 /// Largest number of variants of a product.
 pub const MAX_VARIANTS: usize = 2_048;
-/// Largest size of a product with all its variants, in bytes of JSON. The other bounds alone would allow gigabytes.
+/// Largest size of a product with all its variants, in bytes of JSON. The other bounds alone would
+/// allow gigabytes.
 pub const MAX_PRODUCT_BYTES: usize = 16 << 20;
 /// Largest length of a SKU.
 pub const MAX_SKU: usize = 64;

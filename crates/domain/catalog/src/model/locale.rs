@@ -66,7 +66,8 @@ impl Locales {
         self.0.is_empty()
     }
 
-    /// Returns the locales for a reader who asks for `tag`. Those that the shop lacks are skipped, so any browser's language gets a page.
+    /// Returns the locales for a reader who asks for `tag`. Those that the shop lacks are skipped,
+    /// so any browser's language gets a page.
     pub fn fallbacks(&self, tag: &LanguageTag, includes_drafts: bool) -> Fallbacks {
         let locales = tag
             .with_parents()
@@ -84,7 +85,8 @@ impl FromIterator<Arc<Locale>> for Locales {
     }
 }
 
-/// The locales from which a reader gets each text, best first, such as `fr-CH` and `fr`. The original comes after the last.
+/// The locales from which a reader gets each text, best first, such as `fr-CH` and `fr`. The
+/// original comes after the last.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Fallbacks(Vec<Arc<Locale>>);
 
@@ -99,14 +101,16 @@ impl Fallbacks {
         self.0.iter().map(|locale| locale.tag.as_str())
     }
 
-    /// Returns the tag that marks a view: that of the best locale, or else [`LanguageTag::ORIGINAL`].
+    /// Returns the tag that marks a view: that of the best locale, or else
+    /// [`LanguageTag::ORIGINAL`].
     pub fn tag(&self) -> &str {
         self.0
             .first()
             .map_or(LanguageTag::ORIGINAL, |locale| locale.tag.as_str())
     }
 
-    /// Returns the best translation of each text, given the translations by tag. A text that is still missing keeps its original.
+    /// Returns the best translation of each text, given the translations by tag. A text that is
+    /// still missing keeps its original.
     pub fn texts<'a>(&self, translation: impl Fn(&str) -> Option<&'a Texts>) -> Texts {
         let mut best = Texts::default();
         for locale in &self.0 {
@@ -139,7 +143,8 @@ impl Fallbacks {
             .find_map(|locale| locale.labels.value_label(name, value))
     }
 
-    /// Returns the labels of the names and values that a page uses. They keep the page's spelling, so a client can look them up directly.
+    /// Returns the labels of the names and values that a page uses. They keep the page's spelling,
+    /// so a client can look them up directly.
     pub fn labels_for<'a>(
         &self,
         used: impl IntoIterator<Item = (&'a str, impl AsRef<str>)>,

@@ -1,8 +1,9 @@
 //! Markets, and the price of a variant in each of them.
 //!
-//! A euro shop sells a shirt for 29.00. In Switzerland it converts that price at a rate, and in the US it sets a price of its own.
-//! Converted prices are never stored, so a new rate is one write. Pages, searches, carts and the price history all get their prices from
-//! [`MarketFields::price`], which is why they agree.
+//! A euro shop sells a shirt for 29.00. In Switzerland it converts that price at a rate, and in the
+//! US it sets a price of its own. Converted prices are never stored, so a new rate is one write.
+//! Pages, searches, carts and the price history all get their prices from [`MarketFields::price`],
+//! which is why they agree.
 
 mod rate;
 #[cfg(test)]
@@ -29,7 +30,8 @@ pub struct Market {
     pub version: i64,
     /// Time of the change to this version.
     pub updated_at: Timestamp,
-    /// The versions before this one, oldest first. Only past prices need them, so they are empty unless the market comes from
+    /// The versions before this one, oldest first. Only past prices need them, so they are empty
+    /// unless the market comes from
     /// [`Catalog::with_previous_values`](crate::Catalog::with_previous_values).
     pub previous: Vec<PreviousMarket>,
 }
@@ -62,7 +64,8 @@ impl Market {
         }
     }
 
-    /// Returns the fields that applied just before a time, and since when; `None` if no version that old is known.
+    /// Returns the fields that applied just before a time, and since when; `None` if no version
+    /// that old is known.
     pub(crate) fn fields_before(&self, time: Timestamp) -> Option<(Timestamp, &MarketFields)> {
         if self.updated_at < time {
             return Some((self.updated_at, &self.fields));
@@ -84,8 +87,8 @@ pub struct MarketFields {
     /// Who can see its prices; the default is `draft`.
     #[serde(default)]
     pub status: MarketStatus,
-    /// The value of one unit of the shop's currency in this one: above 0 and at most 10^7, with up to 12 decimal places. Without a rate,
-    /// only variants that have their own price are for sale.
+    /// The value of one unit of the shop's currency in this one: above 0 and at most 10^7, with up
+    /// to 12 decimal places. Without a rate, only variants that have their own price are for sale.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rate: Option<Rate>,
     /// How converted prices end.
@@ -112,7 +115,8 @@ pub enum MarketStatus {
 /// A variant's entries by the key of their market.
 pub type MarketEntries = BTreeMap<String, MarketEntry>;
 
-/// What a variant has of its own in one market. Amounts are in minor units of that market's currency.
+/// What a variant has of its own in one market. Amounts are in minor units of that market's
+/// currency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct MarketEntry {
@@ -137,7 +141,8 @@ impl Default for MarketEntry {
 }
 
 impl MarketEntry {
-    /// Drops a sale that has not started or has ended. One that is not below the regular price stays, because a new rate can change that.
+    /// Drops a sale that has not started or has ended. One that is not below the regular price
+    /// stays, because a new rate can change that.
     #[must_use]
     pub fn at(self, now: Timestamp) -> Self {
         Self {
@@ -188,8 +193,9 @@ impl MarketPrice {
 }
 
 impl MarketFields {
-    /// Finds the price of an enabled variant; `None` if it is not for sale here. This reads no clock, so `own` must come from
-    /// [`MarketEntry::at`], or be the default if the variant has no entry.
+    /// Finds the price of an enabled variant; `None` if it is not for sale here. This reads no
+    /// clock, so `own` must come from [`MarketEntry::at`], or be the default if the variant has no
+    /// entry.
     pub fn price(&self, shop: ShopPrice<'_>, own: MarketEntry) -> Option<MarketPrice> {
         if !own.enabled {
             return None;
@@ -212,7 +218,8 @@ impl MarketFields {
         })
     }
 
-    /// Converts one of the shop's regular prices; `None` without a rate, or if the result would exceed 10^15.
+    /// Converts one of the shop's regular prices; `None` without a rate, or if the result would
+    /// exceed 10^15.
     pub fn convert_regular_price(&self, amount: i64, shop_currency: &str) -> Option<i64> {
         self.convert(amount, shop_currency, Rounding::up)
     }

@@ -20,10 +20,11 @@ pub struct ProductOption {
     pub values: Vec<String>,
 }
 
-/// Lists exactly the names and values that the variants have: first those in `order`, and then the others as they occur.
+/// Lists exactly the names and values that the variants have: first those in `order`, and then the
+/// others as they occur.
 ///
-/// The variants decide what exists, and the product only how it is ordered. So a new size cannot be missing from the options, and the
-/// options cannot reveal a variant that the reader does not get.
+/// The variants decide what exists, and the product only how it is ordered. So a new size cannot be
+/// missing from the options, and the options cannot reveal a variant that the reader does not get.
 pub fn arrange_options<'a>(
     order: &[ProductOption],
     variants: impl IntoIterator<Item = &'a OptionValues>,

@@ -1,7 +1,8 @@
 //! Regular prices, sales, and the price that follows from them.
 //!
-//! A merchant sets a regular price of 29.00 and a sale at 19.00 until Sunday. The price that a shopper pays is derived from both, and
-//! cannot be written. Otherwise an editor that reads the product on Saturday and saves it on Monday would make the sale permanent.
+//! A merchant sets a regular price of 29.00 and a sale at 19.00 until Sunday. The price that a
+//! shopper pays is derived from both, and cannot be written. Otherwise an editor that reads the
+//! product on Saturday and saves it on Monday would make the sale permanent.
 
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::Timestamp;
@@ -18,14 +19,16 @@ pub const LAST_TIME: Timestamp = Timestamp::from_micros(7_258_118_399_999_999);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Sale {
-    /// Price during the sale in minor units, 0 to 10^15. It has no effect unless it is below `regular_price`.
+    /// Price during the sale in minor units, 0 to 10^15. It has no effect unless it is below
+    /// `regular_price`.
     #[schema(minimum = 0, maximum = 1_000_000_000_000_000_i64, example = 3999)]
     pub price: i64,
     /// The first moment of the sale, before the year 2200; `null` if it starts at once.
     #[serde(default)]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub starts_at: Option<Timestamp>,
-    /// The first moment after the sale, before the year 2200; `null` if it lasts until it is removed.
+    /// The first moment after the sale, before the year 2200; `null` if it lasts until it is
+    /// removed.
     #[serde(default)]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub ends_at: Option<Timestamp>,
@@ -37,13 +40,15 @@ pub struct Price {
     /// Amount in minor units of the currency, 0 to 10^15.
     #[schema(minimum = 0, maximum = 1_000_000_000_000_000_i64, example = 3999)]
     pub amount: i64,
-    /// The same amount as a decimal number. Use it for display, because `Intl` and ISO 4217 disagree about some minor units.
+    /// The same amount as a decimal number. Use it for display, because `Intl` and ISO 4217
+    /// disagree about some minor units.
     #[schema(example = "39.99")]
     pub decimal: String,
     /// ISO 4217 code of the shop's currency, or of the requested market's.
     #[schema(example = "EUR")]
     pub currency: String,
-    /// The regular price, while a sale is in effect. In the EU, cross out the variant's `lowest_prior_price` instead.
+    /// The regular price, while a sale is in effect. In the EU, cross out the variant's
+    /// `lowest_prior_price` instead.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub compare_at: Option<Money>,
@@ -89,7 +94,8 @@ impl PriceRange {
 }
 
 impl Sale {
-    /// Whether the sale lowers the price at this time. The column `price_amount` of the migrations has the same rule.
+    /// Whether the sale lowers the price at this time. The column `price_amount` of the migrations
+    /// has the same rule.
     pub fn is_in_effect(&self, regular_price: i64, now: Timestamp) -> bool {
         self.price < regular_price && self.is_within_dates(now)
     }
@@ -99,7 +105,8 @@ impl Sale {
         self.starts_at.is_none_or(|start| start <= now) && self.ends_at.is_none_or(|end| now < end)
     }
 
-    /// Returns the next time at which the sale changes the price. The column `price_changes_at` of the migrations has the same rule.
+    /// Returns the next time at which the sale changes the price. The column `price_changes_at` of
+    /// the migrations has the same rule.
     pub fn next_change(&self, regular_price: i64, now: Timestamp) -> Option<Timestamp> {
         let mut dates = [self.starts_at, self.ends_at].into_iter().flatten();
         dates.find(|date| *date > now && self.price < regular_price)

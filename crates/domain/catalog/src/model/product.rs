@@ -16,10 +16,12 @@ use super::{
     Translations, Variant, check_line, is_slug, reject,
 };
 
-/// What an importer remembers about the source of a product or a variant, such as its id in the old shop. Clients never see it.
+/// What an importer remembers about the source of a product or a variant, such as its id in the old
+/// shop. Clients never see it.
 pub type Origin = BTreeMap<String, String>;
 
-/// A stored product with everything that belongs to it. It has private data, so responses use a [`ProductView`](crate::ProductView).
+/// A stored product with everything that belongs to it. It has private data, so responses use a
+/// [`ProductView`](crate::ProductView).
 #[derive(Clone, Debug, PartialEq)]
 pub struct Product {
     /// Id, a UUIDv7.
@@ -30,11 +32,14 @@ pub struct Product {
     pub variants: Vec<Variant>,
     /// Images in order.
     pub images: Vec<Image>,
-    /// Number of views in the last 30 days with two significant digits. It changes without a new revision.
+    /// Number of views in the last 30 days with two significant digits. It changes without a new
+    /// revision.
     pub popularity: i64,
-    /// Fields whose stored values cannot be read and have placeholders: `FIELD`, `variants/ID/FIELD` or `images/ID`.
+    /// Fields whose stored values cannot be read and have placeholders: `FIELD`,
+    /// `variants/ID/FIELD` or `images/ID`.
     pub unreadable: Vec<String>,
-    /// The last change of anything: the fields, a variant, an image, or a price at the start or end of a sale.
+    /// The last change of anything: the fields, a variant, an image, or a price at the start or end
+    /// of a sale.
     pub revision: Revision,
     /// The last edit of [`Product::fields`].
     pub edited: Revision,
@@ -49,17 +54,20 @@ pub struct ProductFields {
     /// Name: 1 to 200 characters.
     #[schema(min_length = 1, max_length = 200, example = "Two-person tent")]
     pub name: String,
-    /// Unique name for URLs: up to 200 letters and digits of any script, `-`, `_`, `.` and `~`. It cannot be a UUID. If it is missing or
-    /// empty, it is derived from the name. Earlier slugs keep working until another product takes them.
+    /// Unique name for URLs: up to 200 letters and digits of any script, `-`, `_`, `.` and `~`. It
+    /// cannot be a UUID. If it is missing or empty, it is derived from the name. Earlier slugs keep
+    /// working until another product takes them.
     #[serde(default)]
     #[schema(max_length = 200, example = "two-person-tent")]
     pub slug: String,
-    /// Description as plain text: at most 50,000 characters. If it is empty, it is derived from `description_html`.
+    /// Description as plain text: at most 50,000 characters. If it is empty, it is derived from
+    /// `description_html`.
     #[serde(default)]
     #[schema(max_length = 50_000)]
     pub description: String,
-    /// Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. Changing
-    /// only `description` removes it, and changing only this field replaces `description`.
+    /// Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames
+    /// and forms are removed. Changing only `description` removes it, and changing only this field
+    /// replaces `description`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(
         max_length = 100_000,
@@ -77,23 +85,27 @@ pub struct ProductFields {
     /// Status; the default is `draft`.
     #[serde(default)]
     pub status: Status,
-    /// Keys of at most 32 categories, each with 1 to 200 characters. The first one is the main category. A missing category is created,
-    /// and `Men/Tops` also creates its parent `Men`.
+    /// Keys of at most 32 categories, each with 1 to 200 characters. The first one is the main
+    /// category. A missing category is created, and `Men/Tops` also creates its parent `Men`.
     #[serde(default)]
     #[schema(max_items = 32, example = json!(["camping"]))]
     pub categories: Vec<String>,
-    /// The order of at most 8 options and of their values. Names and values that no variant has are dropped, and missing ones are added.
+    /// The order of at most 8 options and of their values. Names and values that no variant has are
+    /// dropped, and missing ones are added.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(max_items = 8)]
     pub options: Vec<ProductOption>,
-    /// At most 64 further properties. Names have 1 to 64 characters and no `:`. Values are strings, numbers, booleans or lists.
+    /// At most 64 further properties. Names have 1 to 64 characters and no `:`. Values are strings,
+    /// numbers, booleans or lists.
     #[serde(default)]
     pub attributes: Attributes,
-    /// Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`. They cannot be searched.
+    /// Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`.
+    /// They cannot be searched.
     #[serde(default, skip_serializing_if = "Private::is_default")]
     #[schema(value_type = Attributes)]
     pub private_attributes: Private<Attributes>,
-    /// Translated texts. Documents and responses have them in other forms, without the hashes of the originals.
+    /// Translated texts. Documents and responses have them in other forms, without the hashes of
+    /// the originals.
     #[serde(skip)]
     pub translations: Translations,
     /// The importer's notes.
@@ -128,9 +140,11 @@ pub enum Status {
     Archived,
 }
 
-/// One change in the life of a product. Its variants use the same numbers: each has the revision that last edited it.
+/// One change in the life of a product. Its variants use the same numbers: each has the revision
+/// that last edited it.
 ///
-/// It contains the time, because a version can occur twice with different content after an older backup is restored.
+/// It contains the time, because a version can occur twice with different content after an older
+/// backup is restored.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Revision {
     /// Version of the product, from 1.
@@ -165,8 +179,9 @@ impl Product {
         first.map_or("", |variant| &variant.price.currency)
     }
 
-    /// Returns the entries with which a new variant starts: an exclusion from each market that all variants are excluded from. Adding a
-    /// size would otherwise put a withdrawn product back on sale there.
+    /// Returns the entries with which a new variant starts: an exclusion from each market that all
+    /// variants are excluded from. Adding a size would otherwise put a withdrawn product back on
+    /// sale there.
     pub fn inherited_entries(&self) -> MarketEntries {
         let is_withdrawn = |key: &&String| {
             self.variants.iter().all(|variant| {
@@ -239,7 +254,8 @@ impl ProductFields {
             + translated_bytes(&self.translations)
     }
 
-    /// Checks all fields, sanitizes HTML that is not the `stored` one, and derives a missing description from it.
+    /// Checks all fields, sanitizes HTML that is not the `stored` one, and derives a missing
+    /// description from it.
     pub(crate) fn check(&mut self, errors: &mut Vec<FieldError>, stored: Option<&Self>) {
         check_line(errors, "/name", &self.name, MAX_NAME);
         if !self.slug.is_empty() && !is_slug(&self.slug) {

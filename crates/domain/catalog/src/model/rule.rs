@@ -1,4 +1,5 @@
-//! A category's rule. Its conditions are written like the filters of a search, and [`Condition::parse`] reads both.
+//! A category's rule. Its conditions are written like the filters of a search, and
+//! [`Condition::parse`] reads both.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -6,10 +7,12 @@ use utoipa::ToSchema;
 use super::limits::{MAX_CONDITION, MAX_CONDITIONS};
 use super::{ATTRIBUTE_NAME_RULE, FieldError, check_line, is_attribute_name, reject};
 
-/// Adds products to a category when it is searched. It has 1 to 16 conditions in total, and a single variant must satisfy all three lists.
+/// Adds products to a category when it is searched. It has 1 to 16 conditions in total, and a
+/// single variant must satisfy all three lists.
 ///
-/// A condition is a search filter without URL encoding, such as `attribute=tags:linen`. It can use `attribute`, `attribute_min`,
-/// `attribute_max`, `category`, `has_image`, `in_stock`, `on_sale`, `price_min` and `price_max`.
+/// A condition is a search filter without URL encoding, such as `attribute=tags:linen`. It can use
+/// `attribute`, `attribute_min`, `attribute_max`, `category`, `has_image`, `in_stock`, `on_sale`,
+/// `price_min` and `price_max`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CategoryRule {
@@ -27,7 +30,8 @@ pub struct CategoryRule {
     pub none: Vec<String>,
 }
 
-/// A filter that both a search and a rule can have. `status` is not one, because a rule would then reveal drafts.
+/// A filter that both a search and a rule can have. `status` is not one, because a rule would then
+/// reveal drafts.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Condition {
     /// `attribute=NAME:VALUE`

@@ -1,7 +1,7 @@
 //! The translated texts of a product or a category.
 //!
-//! Each text is stored with a hash of the original from which it was translated. Whether it is outdated is thus computed on reading, and
-//! stays right whichever write changes the original.
+//! Each text is stored with a hash of the original from which it was translated. Whether it is
+//! outdated is thus computed on reading, and stays right whichever write changes the original.
 
 use std::collections::BTreeMap;
 
@@ -81,7 +81,8 @@ impl Texts {
         }
     }
 
-    /// Replaces one text with that of `other`. A description's forms go together, or a page could have them in two languages.
+    /// Replaces one text with that of `other`. A description's forms go together, or a page could
+    /// have them in two languages.
     pub fn copy_from(&mut self, other: &Self, field: TextField) {
         match field {
             TextField::Name => self.name.clone_from(&other.name),
@@ -110,7 +111,8 @@ pub struct Translation {
     /// The translated texts.
     #[serde(flatten)]
     pub texts: Texts,
-    /// For each of them, the [hash](Originals::hash) of the original when it was written or last confirmed.
+    /// For each of them, the [hash](Originals::hash) of the original when it was written or last
+    /// confirmed.
     #[serde(default)]
     pub originals: BTreeMap<TextField, String>,
 }
@@ -142,7 +144,8 @@ pub struct Originals<'a> {
 }
 
 impl<'a> Originals<'a> {
-    /// Returns the text from which a translator works, which is the HTML if a description has it. A missing text is empty.
+    /// Returns the text from which a translator works, which is the HTML if a description has it. A
+    /// missing text is empty.
     pub fn source(self, field: TextField) -> &'a str {
         match field {
             TextField::Name => self.name,
@@ -152,7 +155,8 @@ impl<'a> Originals<'a> {
         }
     }
 
-    /// Returns 16 hexadecimal digits of the source's BLAKE3 hash. They are stored, so another function would outdate every translation.
+    /// Returns 16 hexadecimal digits of the source's BLAKE3 hash. They are stored, so another
+    /// function would outdate every translation.
     pub fn hash(self, field: TextField) -> String {
         blake3::hash(self.source(field).as_bytes()).to_hex()[..16].to_owned()
     }

@@ -37,11 +37,13 @@ pub struct Variant {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct VariantFields {
-    /// Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
-    /// Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+    /// Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces
+    /// at the ends. It is normalized to Unicode NFC. If it changes, the stock and the unshipped
+    /// orders move along, unless carts hold units.
     #[schema(min_length = 1, max_length = 64, example = "TENT-0042")]
     pub sku: String,
-    /// Its value for each of at most 8 options. No other variant of the product may have the same values.
+    /// Its value for each of at most 8 options. No other variant of the product may have the same
+    /// values.
     #[serde(default, skip_serializing_if = "OptionValues::is_empty")]
     #[schema(value_type = std::collections::BTreeMap<String, String>, example = json!({"Size": "M"}))]
     pub options: OptionValues,
@@ -49,7 +51,8 @@ pub struct VariantFields {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 0, maximum = 1_000_000_000)]
     pub position: Option<i64>,
-    /// Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant.
+    /// Whether it is for sale while its product is active; the default is `true`. Shoppers do not
+    /// see a disabled variant.
     #[serde(default = "yes")]
     pub enabled: bool,
     /// Plain text that adds to the product's description: at most 50,000 characters.
@@ -62,12 +65,13 @@ pub struct VariantFields {
     /// A reduced price. Until it starts, only callers with `catalog:write` can see it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sale: Option<Sale>,
-    /// Its own prices, and whether it is for sale, by the key of a market. A write changes only the markets that it names, and `null`
-    /// removes an entry.
+    /// Its own prices, and whether it is for sale, by the key of a market. A write changes only the
+    /// markets that it names, and `null` removes an entry.
     #[serde(default, skip_serializing_if = "MarketEntries::is_empty")]
     #[schema(value_type = std::collections::BTreeMap<String, crate::MarketEntryView>)]
     pub markets: MarketEntries,
-    /// The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+    /// The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write`
+    /// can see it.
     #[serde(default, skip_serializing_if = "Private::is_default")]
     #[schema(value_type = Option<i64>, minimum = 0, maximum = 1_000_000_000_000_000_i64, example = 2150)]
     pub cost: Private<Option<i64>>,
@@ -79,11 +83,13 @@ pub struct VariantFields {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1, maximum = 1_000_000_000, example = 2350)]
     pub weight_grams: Option<i64>,
-    /// Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units.
+    /// Whether stock is tracked; the default is `true`. If not, the variant is always available,
+    /// and reservations move no units.
     #[serde(default = "yes")]
     pub track_stock: bool,
-    /// At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
-    /// ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
+    /// At most 16 other variants that make up one unit of this one. Such a bundle has no stock of
+    /// its own, and its `track_stock` is ignored. A component can be disabled or belong to a draft,
+    /// but it cannot be a bundle.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(max_items = 16)]
     pub components: Vec<Component>,
@@ -93,7 +99,8 @@ pub struct VariantFields {
     /// Properties that add to the product's `attributes`, with the same bounds.
     #[serde(default, skip_serializing_if = "Attributes::is_empty")]
     pub attributes: Attributes,
-    /// Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`. They cannot be searched.
+    /// Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`.
+    /// They cannot be searched.
     #[serde(default, skip_serializing_if = "Private::is_default")]
     #[schema(value_type = Attributes)]
     pub private_attributes: Private<Attributes>,
@@ -118,7 +125,8 @@ pub struct Component {
     pub quantity: i64,
 }
 
-/// A variant that was read without the other variants of its product, as carts and stock lists need it.
+/// A variant that was read without the other variants of its product, as carts and stock lists need
+/// it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FoundVariant {
     /// The variant.
@@ -127,21 +135,24 @@ pub struct FoundVariant {
     pub product: ProductLink,
     /// The revision of its product.
     pub revision: Revision,
-    /// The first ready image that shows it, or else the first public one of its product; `None` also if images were not asked for.
+    /// The first ready image that shows it, or else the first public one of its product; `None`
+    /// also if images were not asked for.
     pub image: Option<Image>,
     /// Whether one of the fields has a placeholder, because its stored value cannot be read.
     pub is_unreadable: bool,
 }
 
 impl FoundVariant {
-    /// Returns the status that decides whether the variant can be sold. A disabled variant of an active product counts as a draft.
+    /// Returns the status that decides whether the variant can be sold. A disabled variant of an
+    /// active product counts as a draft.
     pub fn status(&self) -> Status {
         self.variant.status_in(self.product.status)
     }
 }
 
 impl Variant {
-    /// Returns the status of this variant in a product with the given one, see [`FoundVariant::status`].
+    /// Returns the status of this variant in a product with the given one, see
+    /// [`FoundVariant::status`].
     pub fn status_in(&self, product: Status) -> Status {
         match product {
             Status::Active if !self.fields.enabled => Status::Draft,
@@ -159,7 +170,8 @@ impl Variant {
         self.fields.sale.filter(|_| self.price.compare_at.is_some())
     }
 
-    /// Returns what the variant has of its own in a market, as of [`Variant::priced_at`]. It is the default if there is no entry.
+    /// Returns what the variant has of its own in a market, as of [`Variant::priced_at`]. It is the
+    /// default if there is no entry.
     pub fn market_entry(&self, key: &str) -> MarketEntry {
         let stored = self.fields.markets.get(key).copied();
         stored.unwrap_or_default().at(self.priced_at)
@@ -197,8 +209,9 @@ impl Variant {
     }
 }
 
-/// Returns the next start or end of a sale in any market, which the column `markets_change_at` stores. A sale that is not below the regular
-/// price counts too, because a new rate can give it an effect without a write of the variant.
+/// Returns the next start or end of a sale in any market, which the column `markets_change_at`
+/// stores. A sale that is not below the regular price counts too, because a new rate can give it an
+/// effect without a write of the variant.
 pub(crate) fn next_sale_date(markets: &MarketEntries, now: Timestamp) -> Option<Timestamp> {
     markets
         .values()
@@ -238,7 +251,8 @@ impl VariantFields {
         amount_at(self.regular_price, self.sale, now)
     }
 
-    /// Finds the price at a time in a market, or else in the shop; `None` if it has no price in that market or is excluded from it.
+    /// Finds the price at a time in a market, or else in the shop; `None` if it has no price in
+    /// that market or is excluded from it.
     pub(crate) fn price_in(
         &self,
         market: Option<&Market>,

@@ -1,7 +1,8 @@
 //! The prices that shoppers have paid for a variant.
 //!
-//! A trigger keeps the regular price and the sale whenever an edit replaces them. The changes of the paid price are derived from these
-//! periods. A sale that started and ended while no server was running thus appears with its exact times, and a new variant costs no row.
+//! A trigger keeps the regular price and the sale whenever an edit replaces them. The changes of
+//! the paid price are derived from these periods. A sale that started and ended while no server was
+//! running thus appears with its exact times, and a new variant costs no row.
 
 use std::time::Duration;
 
@@ -33,9 +34,11 @@ pub(super) const TICK: Duration = Duration::from_micros(1);
 /// A page of a variant's price history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct PriceHistory {
-    /// Up to 300 changes, newest first. The oldest one is the price with which the variant was created.
+    /// Up to 300 changes, newest first. The oldest one is the price with which the variant was
+    /// created.
     pub items: Vec<PriceChange>,
-    /// `cursor` for the next page; `null` on the last page. Even an empty page can have a successor.
+    /// `cursor` for the next page; `null` on the last page. Even an empty page can have a
+    /// successor.
     pub next_cursor: Option<String>,
 }
 
@@ -107,7 +110,8 @@ impl Catalog {
         })
     }
 
-    /// Like [`Catalog::price_history`], in a market and in its currency. A time in which the variant had no price there has no item.
+    /// Like [`Catalog::price_history`], in a market and in its currency. A time in which the
+    /// variant had no price there has no item.
     pub async fn market_price_history(
         &self,
         id: Uuid,
@@ -181,8 +185,8 @@ impl Period {
     }
 }
 
-/// Lists the times and new amounts of consecutive periods, both newest first. Without `created_at`, the start of the last period is
-/// unknown, so it is left to the next page.
+/// Lists the times and new amounts of consecutive periods, both newest first. Without `created_at`,
+/// the start of the last period is unknown, so it is left to the next page.
 fn changes(periods: &[Period], created_at: Option<Timestamp>) -> Vec<(Timestamp, i64)> {
     let mut changes = Vec::new();
     for (at, period) in periods.iter().enumerate() {

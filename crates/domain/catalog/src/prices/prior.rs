@@ -1,13 +1,15 @@
-//! The lowest price of the 30 days before a sale began, which the EU calls the prior price (Directive 98/6/EC, Article 6a).
+//! The lowest price of the 30 days before a sale began, which the EU calls the prior price
+//! (Directive 98/6/EC, Article 6a).
 //!
-//! It is derived on each read from the previous prices and the times of publication. Triggers write both, so the result is right even if an
-//! older release has made the change.
+//! It is derived on each read from the previous prices and the times of publication. Triggers write
+//! both, so the result is right even if an older release has made the change.
 //!
-//! This file reads those rows, and [`PriceTimeline::prior_price`] computes the result. It treats the
-//! shop as a market that has always been public and has the rate 1.
+//! This file reads those rows, and [`PriceTimeline::prior_price`] computes the result. It treats
+//! the shop as a market that has always been public and has the rate 1.
 //!
-//! The 30 days end when the sale begins, and not now. So the result changes only together with the product's version, and caches and the
-//! search index can keep it like any other field. That does not hold in a market, for which they keep a [`PriceTimeline`].
+//! The 30 days end when the sale begins, and not now. So the result changes only together with the
+//! product's version, and caches and the search index can keep it like any other field. That does
+//! not hold in a market, for which they keep a [`PriceTimeline`].
 
 use std::collections::HashMap;
 use std::ops::Range;
@@ -26,7 +28,8 @@ use crate::sql::{json, statement};
 use crate::{Catalog, LAST_TIME, Market, Money, PriceTimeline, Product, Variant};
 
 pub(super) const WINDOW: Duration = Duration::from_hours(30 * 24);
-/// Number of previous prices at which a read gives up. A build without optimizations needs seconds to read that many.
+/// Number of previous prices at which a read gives up. A build without optimizations needs seconds
+/// to read that many.
 pub(super) const MAX_PERIODS: u16 = if cfg!(test) { 100 } else { 50_000 };
 /// The same for a pipeline, in which other products would have to wait for them.
 const MAX_PIPELINE_PERIODS: u16 = MAX_PERIODS / 10;
@@ -49,7 +52,8 @@ pub enum PriorPrice {
     Partial(PartialPriorPrice),
 }
 
-/// The lowest price at which a variant could be bought before its sale, if it was public for only a part of those 30 days.
+/// The lowest price at which a variant could be bought before its sale, if it was public for only a
+/// part of those 30 days.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct PartialPriorPrice {
     /// The price.
@@ -74,7 +78,8 @@ struct Found {
     period: Option<Period>,
 }
 
-/// The times at which a product was active, or a variant enabled. A pause of less than a week does not interrupt them.
+/// The times at which a product was active, or a variant enabled. A pause of less than a week does
+/// not interrupt them.
 struct Publication {
     /// The time before the last pause; empty if none is known.
     previous: Range<Timestamp>,
@@ -100,12 +105,14 @@ impl PriorPrice {
 }
 
 impl PriorPrices {
-    /// Returns the lowest price of the 30 days before a variant's sale, if the variant has been public since the start of those days.
+    /// Returns the lowest price of the 30 days before a variant's sale, if the variant has been
+    /// public since the start of those days.
     pub fn complete(&self, variant: Uuid) -> Option<Money> {
         self.in_shop.get(&variant)?.complete()
     }
 
-    /// Returns the timeline of a variant that may be on sale in a market, even in one that does not exist yet.
+    /// Returns the timeline of a variant that may be on sale in a market, even in one that does not
+    /// exist yet.
     pub fn timeline(&self, variant: Uuid) -> Option<&PriceTimeline> {
         self.timelines.get(&variant)
     }
@@ -122,8 +129,9 @@ impl PriorPrices {
 }
 
 impl Catalog {
-    /// Reads the prior prices of those variants that are on sale, and needs no query if there are none. A variant is missing from the
-    /// result if it is not public, or if it has been edited since the caller read it. All are missing if they have 50,000 previous prices.
+    /// Reads the prior prices of those variants that are on sale, and needs no query if there are
+    /// none. A variant is missing from the result if it is not public, or if it has been edited
+    /// since the caller read it. All are missing if they have 50,000 previous prices.
     pub async fn prior_prices(&self, variants: Vec<&Variant>) -> Result<PriorPrices, StoreError> {
         let prices = self.try_prior_prices(variants).await?;
         if prices.is_none() {
@@ -134,7 +142,8 @@ impl Catalog {
         Ok(prices.unwrap_or_default())
     }
 
-    /// Like [`Catalog::prior_prices`] for all variants of these products, but its limit applies to each product separately.
+    /// Like [`Catalog::prior_prices`] for all variants of these products, but its limit applies to
+    /// each product separately.
     pub async fn prior_prices_by_product(
         &self,
         products: &[Product],
@@ -185,7 +194,8 @@ impl Catalog {
 }
 
 impl PreviousPrices {
-    /// Returns the statement for a pipeline that also reads the variants. `keys` is a JSON array of the `kind` `products` or `skus`.
+    /// Returns the statement for a pipeline that also reads the variants. `keys` is a JSON array of
+    /// the `kind` `products` or `skus`.
     pub(crate) fn query(kind: &'static str, keys: String) -> PgQuery {
         PERIODS
             .query_with(&[kind])
@@ -212,7 +222,8 @@ impl PreviousPrices {
         Self(by_variant)
     }
 
-    /// Derives the prior prices of those variants that are on sale; `None` if their timelines need another read.
+    /// Derives the prior prices of those variants that are on sale; `None` if their timelines need
+    /// another read.
     pub(crate) fn prior_prices<'a>(
         &self,
         variants: impl IntoIterator<Item = &'a Variant>,

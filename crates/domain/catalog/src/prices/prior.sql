@@ -1,5 +1,6 @@
--- Reads the previous prices of the variants $1, from $2 before the edit that set their current sale price. A variant without any has one row,
--- and one that is not public has none. With `products` or `skus`, $1 has those, and stands for their variants that may be on sale.
+-- Reads the previous prices of the variants $1, from $2 before the edit that set their current sale
+-- price. A variant without any has one row, and one that is not public has none. With `products` or
+-- `skus`, $1 has those, and stands for their variants that may be on sale.
 SELECT v.id, v.version, v.created_at, f.replaced_at, f.regular_price, f.sale_price, f.sale_starts_at, f.sale_ends_at,
     own.published_at, own.former_published_at, own.former_hidden_at, product.published_at AS product_published_at,
     product.former_published_at AS product_former_published_at, product.former_hidden_at AS product_former_hidden_at,

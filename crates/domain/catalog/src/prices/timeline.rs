@@ -1,9 +1,10 @@
 //! A variant's past prices in a market.
 //!
-//! Converted prices are never stored, so we replay them: each moment gets the shop's price, the variant's own entry and the market's rate
-//! of that moment. A new rate can begin a sale without any change to the product, for example by lifting a converted price above an own
-//! sale price. Caches and the search index therefore cannot keep a market's prior price. They keep a [`PriceTimeline`] instead, which
-//! does not depend on any market's settings.
+//! Converted prices are never stored, so we replay them: each moment gets the shop's price, the
+//! variant's own entry and the market's rate of that moment. A new rate can begin a sale without
+//! any change to the product, for example by lifting a converted price above an own sale price.
+//! Caches and the search index therefore cannot keep a market's prior price. They keep a
+//! [`PriceTimeline`] instead, which does not depend on any market's settings.
 
 pub(crate) mod read;
 #[cfg(test)]
@@ -25,11 +26,13 @@ use crate::{
 
 /// A shorter pause interrupts neither a sale nor the 30 days before it.
 const LONG_PAUSE: Duration = Duration::from_hours(7 * 24);
-/// Number of steps that a stored timeline keeps for the shop and for each market. It is enough for a new price every hour.
+/// Number of steps that a stored timeline keeps for the shop and for each market. It is enough for
+/// a new price every hour.
 const MAX_STEPS: usize = 1_000;
 
-/// The past of a variant's stored prices, as far as its prior price in any market can depend on it. It has no scheduled sale, but it has
-/// the prices of private markets, so it must not be part of a response.
+/// The past of a variant's stored prices, as far as its prior price in any market can depend on it.
+/// It has no scheduled sale, but it has the prices of private markets, so it must not be part of a
+/// response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PriceTimeline {
     /// The times at which the variant was enabled and its product active, newest first.
@@ -66,7 +69,8 @@ struct Span {
     status: MarketStatus,
 }
 
-/// What tells one sale from the next. With the converted amount, a daily rate would make a sale its own prior price.
+/// What tells one sale from the next. With the converted amount, a daily rate would make a sale its
+/// own prior price.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum StoredSale {
     Own(i64),
@@ -74,10 +78,11 @@ enum StoredSale {
 }
 
 impl PriceTimeline {
-    /// Finds the lowest price that shoppers in a market could pay in the 30 days before its current sale began. The market needs its
-    /// [previous values](Market::previous).
+    /// Finds the lowest price that shoppers in a market could pay in the 30 days before its current
+    /// sale began. The market needs its [previous values](Market::previous).
     ///
-    /// Returns `None` if the market is not public, if the variant is not on sale there, or if it was not offered before that sale.
+    /// Returns `None` if the market is not public, if the variant is not on sale there, or if it
+    /// was not offered before that sale.
     pub fn prior_price(&self, market: &Market, shop_currency: &str) -> Option<PriorPrice> {
         let mut spans = self.offered_spans(market, shop_currency).peekable();
         let current = spans.next().filter(|span| span.time.end == LAST_TIME)?;
@@ -111,7 +116,8 @@ impl PriceTimeline {
         })
     }
 
-    /// Lists the times and new amounts of the changes before `until`, newest first. The end of a pause counts as a change.
+    /// Lists the times and new amounts of the changes before `until`, newest first. The end of a
+    /// pause counts as a change.
     pub(super) fn changes(
         &self,
         market: &Market,
@@ -144,7 +150,8 @@ impl PriceTimeline {
             .filter(|span| !span.time.is_empty())
     }
 
-    /// Replays the prices before `until`, newest first, as far as all their inputs are known. It skips the times without a price.
+    /// Replays the prices before `until`, newest first, as far as all their inputs are known. It
+    /// skips the times without a price.
     fn spans(
         &self,
         market: &Market,
@@ -191,8 +198,8 @@ impl PriceTimeline {
         iter::once(&self.shop).chain(self.own.values())
     }
 
-    /// Returns the earliest time that can matter for a prior price, whatever the markets' settings are. If the 30 days start in a pause,
-    /// the week before them tells whether it was a long one.
+    /// Returns the earliest time that can matter for a prior price, whatever the markets' settings
+    /// are. If the 30 days start in a pause, the week before them tells whether it was a long one.
     fn needed_since(&self) -> Timestamp {
         let began = self.all_steps().filter_map(Steps::sale_since).min();
         began.map_or(LAST_TIME, |began| began.saturating_sub(WINDOW + LONG_PAUSE))
@@ -210,7 +217,8 @@ impl PriceTimeline {
 }
 
 impl Steps {
-    /// Appends the steps of prices that were stored for a time: one for its start, and one for each date of the sale within it.
+    /// Appends the steps of prices that were stored for a time: one for its start, and one for each
+    /// date of the sale within it.
     fn push(&mut self, prices: MarketEntry, time: &Range<Timestamp>) {
         let starts_at = prices.sale.and_then(|sale| sale.starts_at);
         let ends_at = prices.sale.and_then(|sale| sale.ends_at);
@@ -229,8 +237,8 @@ impl Steps {
         self.0[..started].last().copied()
     }
 
-    /// Returns the earliest time at which the current sale can have begun in any market. It looks past a short time with another sale
-    /// price, because that may have been a pause there.
+    /// Returns the earliest time at which the current sale can have begun in any market. It looks
+    /// past a short time with another sale price, because that may have been a pause there.
     fn sale_since(&self) -> Option<Timestamp> {
         let (current, previous) = self.0.split_last()?;
         let price = current.sale_price?;

@@ -1,5 +1,6 @@
--- Reads products in the order of their ids, with a row for each variant. It is one statement, so that it sees one state of the database.
--- `OFFSET 0` forces a lookup for each id. During an import the statistics are old, and a hash join would read the whole table.
+-- Reads products in the order of their ids, with a row for each variant. It is one statement, so
+-- that it sees one state of the database. `OFFSET 0` forces a lookup for each id. During an import
+-- the statistics are old, and a hash join would read the whole table.
 SELECT wanted.place, v.nth, {product}, {variant}
 FROM unnest(
     (SELECT $1::uuid[]) --? !slugs !variants

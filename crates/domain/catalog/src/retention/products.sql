@@ -1,4 +1,5 @@
--- Removes up to $2 products that were deleted more than $1 ago. A product waits until its images have released their files.
+-- Removes up to $2 products that were deleted more than $1 ago. A product waits until its images
+-- have released their files.
 DELETE FROM stanchion_catalog.products
 WHERE id {in SELECT p.id FROM stanchion_catalog.products AS p
     WHERE p.deleted_at < now() - $1::interval

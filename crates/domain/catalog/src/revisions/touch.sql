@@ -1,4 +1,5 @@
--- Gives locked products their next revision. The time rises with the version, even if the clock goes back.
+-- Gives locked products their next revision. The time rises with the version, even if the clock
+-- goes back.
 UPDATE stanchion_catalog.products SET version = version + 1,
     slug = NULL, listing = 'deleted', deleted_at = now(), --? delete
     updated_at = greatest(clock_timestamp(), updated_at + interval '1 microsecond')

@@ -1,4 +1,5 @@
--- Adds the counts in the JSON object $1. Rows are locked in the order of their texts, so that two servers do not deadlock.
+-- Adds the counts in the JSON object $1. Rows are locked in the order of their texts, so that two
+-- servers do not deadlock.
 INSERT INTO stanchion_catalog.search_misses AS m (q, dropped_words, count, last_counted_at)
 SELECT key, value ->> 'dropped_words', CAST(value ->> 'count' AS bigint), now()
 FROM json_each($1::text::json)

@@ -28,7 +28,8 @@ pub struct TranslationInput {
     pub field: String,
     /// `locale` of the row.
     pub locale: String,
-    /// The new text. If it equals `current`, it confirms an outdated translation. If it is empty, the row is skipped.
+    /// The new text. If it equals `current`, it confirms an outdated translation. If it is empty,
+    /// the row is skipped.
     pub translation: String,
     /// `version` of the row.
     pub version: String,
@@ -178,7 +179,8 @@ impl Entry {
         self.text.len()
     }
 
-    /// Whether it has the stored text, apart from the kind of line breaks, which spreadsheets change.
+    /// Whether it has the stored text, apart from the kind of line breaks, which spreadsheets
+    /// change.
     fn repeats(&self, stored: Option<&str>) -> bool {
         stored.is_some_and(|stored| stored.trim().lines().eq(self.text.lines()))
     }
@@ -228,7 +230,8 @@ impl Entry {
             Err(rejection) => return rejection,
         };
         let latest = Version::of_text(originals, &stored.texts, self.field);
-        // The reply keeps the original that the translator has seen, so that a second save cannot confirm a newer one.
+        // The reply keeps the original that the translator has seen, so that a second save cannot
+        // confirm a newer one.
         let version = Version {
             original: self.seen.original.clone(),
             ..Version::of_text(originals, &texts, self.field)
@@ -280,7 +283,8 @@ impl Entry {
     }
 }
 
-/// Applies entries to the translations of a product or a category. Returns the new translations, and each entry's outcome.
+/// Applies entries to the translations of a product or a category. Returns the new translations,
+/// and each entry's outcome.
 pub(crate) fn translate_texts(
     owner: TextOwner,
     originals: Originals<'_>,
@@ -302,7 +306,8 @@ pub(crate) fn translate_texts(
     (translations, outcomes)
 }
 
-/// Returns the [patch](crate::LocaleEdit::labels) that applies entries to a locale's labels, and each entry's outcome.
+/// Returns the [patch](crate::LocaleEdit::labels) that applies entries to a locale's labels, and
+/// each entry's outcome.
 pub fn translate_labels(stored: &Labels, entries: &[Entry]) -> (Map<String, Value>, Vec<Outcome>) {
     let mut labels = stored.clone();
     let mut patch = Map::new();
@@ -314,7 +319,8 @@ pub fn translate_labels(stored: &Labels, entries: &[Entry]) -> (Map<String, Valu
 }
 
 impl Catalog {
-    /// Prepares the write that applies entries to a product, and returns each entry's outcome once that is stored.
+    /// Prepares the write that applies entries to a product, and returns each entry's outcome once
+    /// that is stored.
     ///
     /// # Errors
     /// [`CatalogError::Unreadable`], and those of [`Catalog::prepare`].

@@ -1,7 +1,8 @@
 //! Finds the options and attributes that need labels.
 //!
-//! No table lists them, so all products must be read before the first label can be listed. That can be too much for one request. Requests
-//! therefore share one scan: each advances it a little, and returns an empty page until it is complete. Later pages reuse its result.
+//! No table lists them, so all products must be read before the first label can be listed. That can
+//! be too much for one request. Requests therefore share one scan: each advances it a little, and
+//! returns an empty page until it is complete. Later pages reuse its result.
 
 use std::collections::BTreeMap;
 
@@ -42,14 +43,16 @@ struct Group {
 }
 
 impl UsedLabels {
-    /// Reads at most one chunk of products. Returns the result once a scan is complete that began after `list_started`.
+    /// Reads at most one chunk of products. Returns the result once a scan is complete that began
+    /// after `list_started`.
     pub(super) async fn advance(
         &self,
         catalog: &Catalog,
         list_started: Uuid,
     ) -> Result<Option<Vec<LabelId>>, CatalogError> {
         let mut latest = self.0.lock().await;
-        // An unfinished scan always continues, or a series of new lists could keep all of them from ending.
+        // An unfinished scan always continues, or a series of new lists could keep all of them from
+        // ending.
         latest.take_if(|scan| scan.is_complete && scan.started < list_started);
         let scan = latest.get_or_insert_with(|| Scan {
             // The list may have begun on a server whose clock is ahead.
@@ -107,7 +110,8 @@ impl Scan {
         }
     }
 
-    /// The attribute with the most values is usually something like a part number, which must not crowd out the colors.
+    /// The attribute with the most values is usually something like a part number, which must not
+    /// crowd out the colors.
     fn drop_largest_group(&mut self) {
         if let Some(group) = self
             .groups

@@ -61,7 +61,8 @@ struct Cursor {
     /// The time of the first page, as a UUIDv7.
     started: Uuid,
     kind: RowType,
-    /// The sort key at which the list continues, and the number of its fields that have been listed.
+    /// The sort key at which the list continues, and the number of its fields that have been
+    /// listed.
     from: (String, usize),
 }
 
@@ -88,7 +89,8 @@ enum Next {
 }
 
 impl Catalog {
-    /// Lists up to `limit` rows, or counts rows. It reads a bounded number of products, so even an empty page can have a successor.
+    /// Lists up to `limit` rows, or counts rows. It reads a bounded number of products, so even an
+    /// empty page can have a successor.
     ///
     /// # Errors
     /// [`CatalogError::InvalidQuery`] for an unknown locale, or [`CatalogError::InvalidCursor`].
@@ -291,7 +293,8 @@ impl PageBuilder<'_> {
         Next::Type
     }
 
-    /// Returns whether a row with these texts belongs on the page. If the page only has counts, it counts the row instead.
+    /// Returns whether a row with these texts belongs on the page. If the page only has counts, it
+    /// counts the row instead.
     fn examine(
         &mut self,
         position: (&str, usize),

@@ -1,7 +1,8 @@
 -- Reads variants without the other variants of their products. `variants.rs` adds the WHERE clause.
 SELECT {variant}, p.slug AS product_slug, p.status AS product_status, p.version AS product_version, p.updated_at AS product_updated_at,
     p.name AS product_name, --? !locale
-    -- The name in the first of the locales $2 that has one. All translations of a cart's products could take megabytes.
+    -- The name in the first of the locales $2 that has one. All translations of a cart's products
+    -- could take megabytes.
     coalesce((SELECT p.translations -> tag.value ->> 'name' --? locale
         FROM json_array_elements_text($2::text::json) WITH ORDINALITY AS tag (value, key) --? locale postgres
         FROM json_each(CASE WHEN json_valid(p.translations) THEN $2 END) AS tag --? locale !postgres

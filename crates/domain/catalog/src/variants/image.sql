@@ -1,5 +1,5 @@
--- The image of the variant `v`, by the rules of `pick_images` and `images` in `view/shown.rs`. To apply
--- them in Rust, each line of a cart would have to bring all images of its product.
+-- The image of the variant `v`, by the rules of `pick_images` and `images` in `view/shown.rs`. To
+-- apply them in Rust, each line of a cart would have to bring all images of its product.
 SELECT CAST({image} AS text) FROM stanchion_catalog.images AS i WHERE i.id = coalesce(
     (SELECT i.id FROM stanchion_catalog.images AS i
      WHERE i.product_id = v.product_id AND i.state = 'ready' AND {shows v}

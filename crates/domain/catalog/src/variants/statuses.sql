@@ -1,9 +1,11 @@
--- `OFFSET 0` forces a lookup for each SKU, also in a plan that was made while the tables were empty.
+-- `OFFSET 0` forces a lookup for each SKU, also in a plan that was made while the tables were
+-- empty.
 SELECT v.sku, CASE
     WHEN p.status <> 'active' THEN p.status
     WHEN NOT v.enabled THEN 'draft'
     WHEN v.components IS NULL THEN 'active'
-    -- The components of an unreadable variant can be any text, which must not fail the other reads of a shared query.
+    -- The components of an unreadable variant can be any text, which must not fail the other reads
+    -- of a shared query.
     WHEN NOT json_valid(v.components) THEN 'active' --? !postgres
     WHEN EXISTS (
         -- The limit is the largest number of components. Without it, PostgreSQL would expect 100.

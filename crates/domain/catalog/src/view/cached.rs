@@ -1,8 +1,8 @@
 //! A market's or a locale's view of a product, derived from the product's public part.
 //!
-//! That part consists of the shop's public view and the [`ViewInputs`], and is all that a cache holds.
-//! A market can only change prices and remove variants, and a locale only replaces texts. So neither
-//! needs the stored product, and neither can reveal one of its private fields.
+//! That part consists of the shop's public view and the [`ViewInputs`], and is all that a cache
+//! holds. A market can only change prices and remove variants, and a locale only replaces texts. So
+//! neither needs the stored product, and neither can reveal one of its private fields.
 
 use std::collections::BTreeMap;
 
@@ -17,8 +17,8 @@ use crate::{
     Product, Texts,
 };
 
-/// What markets and locales need to know about a product besides its public view. It contains the prices of private markets, and the texts
-/// of draft locales.
+/// What markets and locales need to know about a product besides its public view. It contains the
+/// prices of private markets, and the texts of draft locales.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct ViewInputs {
     entries: BTreeMap<Uuid, MarketEntries>,
@@ -67,12 +67,14 @@ impl ViewInputs {
             && self.breadcrumb_names.is_empty()
     }
 
-    /// Returns what two reads of an unchanged page have in common, which is everything but the timelines.
+    /// Returns what two reads of an unchanged page have in common, which is everything but the
+    /// timelines.
     pub fn into_comparable(self) -> impl PartialEq {
         (self.entries, self.texts, self.breadcrumb_names)
     }
 
-    /// Turns the shop's public view into a market's. Variants that are not for sale there become disabled, and the caller must drop them.
+    /// Turns the shop's public view into a market's. Variants that are not for sale there become
+    /// disabled, and the caller must drop them.
     pub fn apply_market<'a>(
         &self,
         market: &Market,
@@ -102,7 +104,8 @@ impl ViewInputs {
         summary.market = Some(market.key.clone());
     }
 
-    /// Translates a public view. Apply the market first, or `labels` would reveal the values of variants that it does not sell.
+    /// Translates a public view. Apply the market first, or `labels` would reveal the values of
+    /// variants that it does not sell.
     pub fn apply_locale<'a>(
         &self,
         locale: &Fallbacks,

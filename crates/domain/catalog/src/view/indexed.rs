@@ -1,12 +1,15 @@
 //! The records that the search index stores, and the items that are built from them.
 //!
-//! A product has one record, and each of its variants has another, so a hit reads two records however many variants there are. They hold
-//! the shop's prices and the variant's own prices in all markets as numbers, and each search derives its reader's prices from those.
+//! A product has one record, and each of its variants has another, so a hit reads two records
+//! however many variants there are. They hold the shop's prices and the variant's own prices in all
+//! markets as numbers, and each search derives its reader's prices from those.
 //!
-//! A search builds dozens of items, and decoding every image and attribute only to encode it again would slow it down. So a record is a
-//! JSON array without field names, and the fields that are the same for every reader stay encoded, as a [`RawValue`].
+//! A search builds dozens of items, and decoding every image and attribute only to encode it again
+//! would slow it down. So a record is a JSON array without field names, and the fields that are the
+//! same for every reader stay encoded, as a [`RawValue`].
 //!
-//! If you change a record, raise `FORMAT` in the search crate, so that existing indexes are rebuilt.
+//! If you change a record, raise `FORMAT` in the search crate, so that existing indexes are
+//! rebuilt.
 
 mod assortment;
 mod translated;
@@ -28,13 +31,14 @@ use crate::{
     Product, Sale, Translations,
 };
 
-/// The encoded records of a product. They have no private fields, but do have the prices of private markets and the names
-/// in draft locales.
+/// The encoded records of a product. They have no private fields, but do have the prices of private
+/// markets and the names in draft locales.
 #[derive(Debug)]
 pub struct ItemRecords {
     /// The product's own record.
     pub product: String,
-    /// A record for each variant in order, including the disabled ones, which editors can search for.
+    /// A record for each variant in order, including the disabled ones, which editors can search
+    /// for.
     pub variants: Vec<String>,
 }
 
@@ -149,7 +153,8 @@ struct OptionRecord<'a> {
     values: Vec<Text<'a>>,
 }
 
-/// A string that is copied only if it contains an escape. Within a `Vec`, serde would always copy a bare `Cow`.
+/// A string that is copied only if it contains an escape. Within a `Vec`, serde would always copy a
+/// bare `Cow`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
 
@@ -286,7 +291,8 @@ impl VariantRecord<'_> {
         })
     }
 
-    /// Returns the lowest prior price of a variant that is on sale for this reader. `currency` is the shop's.
+    /// Returns the lowest prior price of a variant that is on sale for this reader. `currency` is
+    /// the shop's.
     fn prior_price(
         &self,
         currency: &str,
@@ -318,7 +324,8 @@ impl OfferRecord {
     }
 }
 
-/// An item that is built from [`ItemRecords`]. Its JSON has the fields of a [`ProductItem`](super::ProductItem).
+/// An item that is built from [`ItemRecords`]. Its JSON has the fields of a
+/// [`ProductItem`](super::ProductItem).
 #[derive(Debug, Serialize)]
 pub struct IndexedItem<'a> {
     #[serde(flatten)]
@@ -364,8 +371,9 @@ struct IndexedVariant<'a> {
 }
 
 impl<'a> IndexedItem<'a> {
-    /// Builds an item from a product's record, followed by that of one variant. `prices` covers the matching variants, and `currency` is
-    /// the shop's. In a market, `for_sale` has the ascending indexes of the variants that it sells.
+    /// Builds an item from a product's record, followed by that of one variant. `prices` covers the
+    /// matching variants, and `currency` is the shop's. In a market, `for_sale` has the ascending
+    /// indexes of the variants that it sells.
     ///
     /// # Errors
     /// If a record is missing or damaged, or if the market does not sell the variant.

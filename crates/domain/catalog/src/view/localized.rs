@@ -1,4 +1,5 @@
-//! How translations replace the texts of a view. Slugs, options and attributes keep their values, so links and filters work in any language.
+//! How translations replace the texts of a view. Slugs, options and attributes keep their values,
+//! so links and filters work in any language.
 
 use std::borrow::Cow;
 
@@ -6,7 +7,8 @@ use super::{ProductDetails, ProductSummary};
 use crate::{Attributes, Category, Fallbacks, Texts};
 
 impl ProductSummary {
-    /// Sets the name, the marker and the labels. Pass the attributes of only those variants that the reader gets.
+    /// Sets the name, the marker and the labels. Pass the attributes of only those variants that
+    /// the reader gets.
     pub(super) fn translate<'a>(
         &mut self,
         locale: &Fallbacks,

@@ -1,9 +1,10 @@
 //! What a reader gets to see of a stored product.
 //!
-//! A page, a list and a cart must agree on what is for sale and at which price. So every view starts
-//! from [`Product::shown_to`], which gives an editor everything and a shopper the product's public
-//! part. Markets and locales are applied to that public part, see [`ViewInputs`](super::ViewInputs).
-//! Carts and searches do not load whole products, so they call [`Offer::in_market`] for a single variant.
+//! A page, a list and a cart must agree on what is for sale and at which price. So every view
+//! starts from [`Product::shown_to`], which gives an editor everything and a shopper the product's
+//! public part. Markets and locales are applied to that public part, see
+//! [`ViewInputs`](super::ViewInputs). Carts and searches do not load whole products, so they call
+//! [`Offer::in_market`] for a single variant.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -21,7 +22,8 @@ use crate::model::{
 /// Number of images in an item of a list: one to show, and one for when the pointer is over it.
 pub(super) const ITEM_IMAGES: usize = 2;
 
-/// Everything besides the product that a public view depends on. The default has the shop's own prices and texts.
+/// Everything besides the product that a public view depends on. The default has the shop's own
+/// prices and texts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ViewContext<'a> {
@@ -60,16 +62,18 @@ impl<'a> ViewContext<'a> {
 /// The reader of a view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Audience {
-    /// Gets neither private fields nor disabled variants. The caller must check [`Product::is_public`] itself.
+    /// Gets neither private fields nor disabled variants. The caller must check
+    /// [`Product::is_public`] itself.
     Public,
-    /// Gets everything as it is stored. This needs the scope `catalog:write`, and must never be cached.
+    /// Gets everything as it is stored. This needs the scope `catalog:write`, and must never be
+    /// cached.
     Editor,
 }
 
 /// A product as an audience sees it, and the source of all its views.
 ///
-/// No write accepts it or its views, because saving a shopper's view would erase whatever it leaves out. A write starts from the stored
-/// product:
+/// No write accepts it or its views, because saving a shopper's view would erase whatever it leaves
+/// out. A write starts from the stored product:
 ///
 /// ```
 /// # use stanchion_catalog::{Audience, Catalog, Product};
@@ -134,7 +138,8 @@ impl<'a> Offer<'a> {
 
     /// Turns the shop's public offer into a market's. `own` is the variant's entry for that market.
     ///
-    /// A variant that is not for sale in the market counts as disabled. Its amounts are still the shop's, so do not show them.
+    /// A variant that is not for sale in the market counts as disabled. Its amounts are still the
+    /// shop's, so do not show them.
     pub(super) fn in_market(self, market: &'a Market, own: MarketEntry) -> Self {
         let shop = ShopPrice {
             regular_price: self.regular_price,
@@ -180,7 +185,8 @@ impl Product {
 }
 
 impl Variant {
-    /// The part of [`Product::shown_to`] for one variant. The caller must check that the audience may see it at all.
+    /// The part of [`Product::shown_to`] for one variant. The caller must check that the audience
+    /// may see it at all.
     pub fn shown_to(&self, audience: Audience) -> ShownVariant<'_> {
         let sale = match audience {
             Audience::Public => self.current_sale(),
@@ -234,7 +240,8 @@ impl<'a> ShownProduct<'a> {
             .filter(|variant| self.audience == Audience::Editor || variant.offer.enabled)
     }
 
-    /// Iterates over the images that the audience gets. One that shows only disabled variants is private.
+    /// Iterates over the images that the audience gets. One that shows only disabled variants is
+    /// private.
     pub fn images(&self) -> impl Iterator<Item = &'a Image> + use<'a> {
         let disabled = self
             .all_variants
@@ -289,7 +296,8 @@ impl<'a> ShownProduct<'a> {
         }
     }
 
-    /// Returns the translations if the audience is an editor. Like a variant's markets, they are in a response only on request.
+    /// Returns the translations if the audience is an editor. Like a variant's markets, they are in
+    /// a response only on request.
     pub fn translations(&self) -> BTreeMap<String, TranslationView> {
         let fields = &self.product.fields;
         match self.audience {
@@ -324,7 +332,8 @@ impl<'a> ShownProduct<'a> {
         })
     }
 
-    /// Lists the variants that an item summarizes. If all are disabled, it lists those, because editors still find such a product.
+    /// Lists the variants that an item summarizes. If all are disabled, it lists those, because
+    /// editors still find such a product.
     pub(super) fn item_variants(&self) -> Vec<&ShownVariant<'a>> {
         let mut variants: Vec<_> = self.variants().collect();
         if variants.is_empty() {
@@ -398,7 +407,8 @@ impl<'a> ShownVariant<'a> {
         view
     }
 
-    /// Picks an item's images from the product's ready ones, starting with those that show this variant.
+    /// Picks an item's images from the product's ready ones, starting with those that show this
+    /// variant.
     pub(super) fn pick_images(&self, ready: &[&'a Image]) -> impl Iterator<Item = &'a Image> {
         let is_own = |image: &&Image| self.image_ids().contains(&image.id);
         let own = ready.iter().copied().filter(is_own);

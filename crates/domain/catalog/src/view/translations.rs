@@ -18,7 +18,8 @@ pub struct TranslationView {
     /// The texts that are translated.
     #[serde(flatten)]
     pub texts: Texts,
-    /// The texts whose original has changed since they were written or confirmed. Shoppers still get them.
+    /// The texts whose original has changed since they were written or confirmed. Shoppers still
+    /// get them.
     pub outdated: Vec<TextField>,
 }
 

@@ -1,7 +1,8 @@
 //! The slugs and SKUs that a batch of writes takes.
 //!
-//! They are looked up before any row is written, because the violation of a unique index would end a transaction on PostgreSQL without
-//! naming the owner. A second lookup is needed only if the name of a product gives a slug that is in use.
+//! They are looked up before any row is written, because the violation of a unique index would end
+//! a transaction on PostgreSQL without naming the owner. A second lookup is needed only if the name
+//! of a product gives a slug that is in use.
 
 use stanchion_kernel::Uuid;
 
@@ -14,7 +15,8 @@ use crate::{CatalogError, Write, is_slug};
 /// The parameters of [`owners::FIND`](crate::owners::FIND): slugs and SKUs.
 pub(super) type Lookup = [String; 2];
 
-/// What is known about the slugs and SKUs of a batch. It includes those that its writes have taken so far.
+/// What is known about the slugs and SKUs of a batch. It includes those that its writes have taken
+/// so far.
 #[derive(Default)]
 pub(super) struct Claims(Owners);
 
@@ -31,7 +33,8 @@ impl Claims {
         (!slugs.is_empty() || !skus.is_empty()).then(|| [texts(&slugs), texts(&skus)])
     }
 
-    /// Takes the new SKUs, the given slugs, and those derived slugs that are free. `found` is the result of the first lookup.
+    /// Takes the new SKUs, the given slugs, and those derived slugs that are free. `found` is the
+    /// result of the first lookup.
     pub(super) fn take_preferred(
         &mut self,
         batch: &mut [Accepted<'_>],
@@ -39,7 +42,8 @@ impl Claims {
     ) -> Result<(), CatalogError> {
         self.0.add(found);
         for Accepted { write, .. } in &*batch {
-            // A SKU can move between the variants of one product, because they are written in a safe order.
+            // A SKU can move between the variants of one product, because they are written in a
+            // safe order.
             let is_other = |owner: &Uuid| *owner != write.id;
             for sku in new_skus(write) {
                 let id = self
@@ -71,7 +75,8 @@ impl Claims {
         Ok(())
     }
 
-    /// Returns the lookup for the alternatives of the products that still have no slug; `None` if there are none.
+    /// Returns the lookup for the alternatives of the products that still have no slug; `None` if
+    /// there are none.
     pub(super) fn second_lookup(batch: &[Accepted<'_>]) -> Option<Lookup> {
         let waiting = batch.iter().filter(|new| new.saved.slug.is_empty());
         let mut slugs: Vec<String> = waiting.flat_map(|new| alternatives(new.write)).collect();
@@ -80,7 +85,8 @@ impl Claims {
         (!slugs.is_empty()).then(|| [texts(&slugs), "[]".to_owned()])
     }
 
-    /// Gives the remaining products a slug with a suffix. `found` is the result of the second lookup.
+    /// Gives the remaining products a slug with a suffix. `found` is the result of the second
+    /// lookup.
     pub(super) fn take_alternatives(&mut self, batch: &mut [Accepted<'_>], found: Vec<Owner>) {
         self.0.add(found);
         for new in batch.iter_mut().filter(|new| new.saved.slug.is_empty()) {
@@ -89,7 +95,8 @@ impl Claims {
         }
     }
 
-    /// A previous slug of another product is not free, because links to that product would break without anyone asking for it.
+    /// A previous slug of another product is not free, because links to that product would break
+    /// without anyone asking for it.
     fn take_first_free(&mut self, new: &mut Accepted<'_>, slugs: impl IntoIterator<Item = String>) {
         let id = new.write.id;
         let is_free = |slug: &String| self.0.resolve(slug).is_none_or(|owner| owner == id);
@@ -126,7 +133,8 @@ pub(super) fn derived_slug(write: &Write) -> Option<String> {
     })
 }
 
-/// Lists the slugs with a suffix. The last one ends in nine random hex digits of the id, so that it is free, and never looks like a UUID.
+/// Lists the slugs with a suffix. The last one ends in nine random hex digits of the id, so that it
+/// is free, and never looks like a UUID.
 fn alternatives(write: &Write) -> Vec<String> {
     let stem = derived_slug(write).unwrap_or_default();
     let mut slugs: Vec<String> = (2..=9).map(|number| format!("{stem}-{number}")).collect();

@@ -1,6 +1,8 @@
-//! Writes on PostgreSQL. One pipeline locks and reads, and a second one writes, however many products there are.
+//! Writes on PostgreSQL. One pipeline locks and reads, and a second one writes, however many
+//! products there are.
 //!
-//! Only the shop's first product, a new category, and a name whose slug is in use need further round trips.
+//! Only the shop's first product, a new category, and a name whose slug is in use need further
+//! round trips.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -98,7 +100,8 @@ struct Locked {
     owners: Vec<Owner>,
 }
 
-/// Locks the products and checks the writes. Returns their results, and the pipeline that stores them.
+/// Locks the products and checks the writes. Returns their results, and the pipeline that stores
+/// them.
 async fn plan(
     tx: &mut Tx,
     writes: &[Write],
@@ -144,7 +147,8 @@ async fn lock(
         pipeline.add(Tx::short_lock_timeout());
     }
     let rows = pipeline.add(lock_rows(writes, categories, if_locked));
-    // As a statement of its own, the lookup sees the slug that the previous holder of the lock has taken.
+    // As a statement of its own, the lookup sees the slug that the previous holder of the lock has
+    // taken.
     let owners = Claims::first_lookup(writes).map(|lookup| pipeline.add(find_owners(lookup)));
     let mut responses = tx.postgres()?.send(pipeline).await?;
 
@@ -254,7 +258,8 @@ fn write_variants(batch: &[Accepted<'_>], now: Timestamp) -> PgQuery {
     for new in batch {
         rows.extend(new.write.variants.iter().map(|variant| (new, variant)));
     }
-    // Other transactions lock variants in the order of their SKUs. Renames need their own order, and risk a deadlock and a retry.
+    // Other transactions lock variants in the order of their SKUs. Renames need their own order,
+    // and risk a deadlock and a retry.
     if rows
         .iter()
         .all(|(_, variant)| variant.former_sku().is_none())

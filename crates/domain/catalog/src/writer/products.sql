@@ -1,5 +1,6 @@
--- Creates products or replaces locked ones, and adds them to their categories. Each parameter is an array with one column of all products.
--- Unlike an `UPDATE` with a join, an upsert has no plan that could suit only an empty table.
+-- Creates products or replaces locked ones, and adds them to their categories. Each parameter is an
+-- array with one column of all products. Unlike an `UPDATE` with a join, an upsert has no plan that
+-- could suit only an empty table.
 WITH new AS (
     SELECT * FROM unnest($1::uuid[], $2::bigint[], $3::timestamptz[], $4::text[], $5::text[], $6::text[], $7::boolean[], {product.parameters})
         AS new (id, version, updated_at, slug, name_key, listing, is_edited, {product.columns})

@@ -1,4 +1,5 @@
-//! Writes on SQLite. A transaction that writes is the only one, so it needs no locks and loses no race.
+//! Writes on SQLite. A transaction that writes is the only one, so it needs no locks and loses no
+//! race.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -26,7 +27,8 @@ pub(crate) static REVISION: Statement = statement(
     NAME,
     "SELECT version, updated_at FROM stanchion_catalog.products WHERE id = $1",
 );
-// An upsert would be slower than these pairs, because SQLite then copies each page that it changes to a statement journal.
+// An upsert would be slower than these pairs, because SQLite then copies each page that it changes
+// to a statement journal.
 static CREATE_PRODUCT: Statement = statement(
     NAME,
     "INSERT INTO stanchion_catalog.products (
@@ -61,18 +63,20 @@ static JOIN_CATEGORY: Statement = statement(
     "INSERT OR IGNORE INTO stanchion_catalog.memberships (category, listing, product_id) VALUES ($1, $2, $3)",
 );
 
-/// Largest number of rows that share a savepoint, unless they belong to one product. Within a savepoint, each statement takes longer than
-/// the one before it.
+/// Largest number of rows that share a savepoint, unless they belong to one product. Within a
+/// savepoint, each statement takes longer than the one before it.
 const STEP_ROWS: usize = 100;
 
-/// Writes in the caller's transaction. Without one, a small batch shares the next commit with other writes.
+/// Writes in the caller's transaction. Without one, a small batch shares the next commit with other
+/// writes.
 pub(super) async fn write(
     store: &Store,
     sqlite: &Sqlite,
     tx: Option<&mut Tx>,
     writes: Arc<[Write]>,
 ) -> Result<Vec<Option<Saved>>, CatalogError> {
-    // Each step shares the writes, so that the only writer thread does not spend time on freeing them.
+    // Each step shares the writes, so that the only writer thread does not spend time on freeing
+    // them.
     let step = |start: usize, end: usize| {
         let writes = Arc::clone(&writes);
         let clock = store.clock().clone();

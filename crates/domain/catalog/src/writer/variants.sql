@@ -1,6 +1,7 @@
 -- Creates or replaces variants of locked products, in the order of the arrays.
 WITH revised AS (
-    -- Nothing else changes in these products, so they need only their next revision. Its time is the one that `accept` computes.
+    -- Nothing else changes in these products, so they need only their next revision. Its time is
+    -- the one that `accept` computes.
     UPDATE stanchion_catalog.products SET version = version + 1, updated_at = greatest($8, updated_at + interval '1 microsecond')
     WHERE id = ANY ((SELECT $7::uuid[])::uuid[])
 )

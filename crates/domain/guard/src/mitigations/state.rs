@@ -67,15 +67,16 @@ impl Held {
 }
 
 impl State {
-    /// Mitigations in effect. Narrow limits come first, so that a rejected client does not use up the limit of its class.
+    /// Mitigations in effect. Narrow limits come first, so that a rejected client does not use up
+    /// the limit of its class.
     pub(super) fn active(&self, now_us: u64) -> impl Iterator<Item = (&Mitigation, &Held)> {
         self.started
             .iter()
             .filter_map(move |held| Some((held.active(now_us)?, &**held)))
     }
 
-    /// Returns the value of a switch, and the mitigation that sets it. If two servers have accepted contradicting mitigations, the
-    /// newer one decides.
+    /// Returns the value of a switch, and the mitigation that sets it. If two servers have accepted
+    /// contradicting mitigations, the newer one decides.
     pub(super) fn switch(&self, switch: &Switch, now_us: u64) -> (SwitchState, Option<&Held>) {
         let permanent = self.permanent.get(switch).copied();
         let permanent = permanent.unwrap_or(switch.is_enabled_by_default());
@@ -105,7 +106,8 @@ impl State {
         limited.chain(self.permanent.keys()).cloned()
     }
 
-    /// Whether an operator has set the switch or the scope of an effect, permanently or with a mitigation in effect.
+    /// Whether an operator has set the switch or the scope of an effect, permanently or with a
+    /// mitigation in effect.
     fn is_decided(&self, effect: &Effect, now_us: u64) -> bool {
         let mut entries = self.by_subject.values();
         matches!(effect, Effect::Switch(switch, _) if self.permanent.contains_key(switch))
@@ -116,7 +118,8 @@ impl State {
             })
     }
 
-    /// Whether an operator has ended a mitigation in the last ten minutes, for which the database still returns its entry.
+    /// Whether an operator has ended a mitigation in the last ten minutes, for which the database
+    /// still returns its entry.
     fn has_recent_end(&self) -> bool {
         let mut entries = self.by_subject.values().map(|held| &held.entry);
         entries.any(|entry| matches!(entry.action, Action::End(_)) && !entry.origin.is_automatic())
@@ -173,7 +176,8 @@ impl State {
         self.check(&entry.action, &entry.origin, now_us)?;
         let subject = entry.action.subject();
         if let Some(previous) = self.by_subject.get(&subject) {
-            // The clock of another server can be ahead. The random step separates the entries of two servers that are behind.
+            // The clock of another server can be ahead. The random step separates the entries of
+            // two servers that are behind.
             let step = 1 + (entry.id.as_u128() & 0xffff_ffff);
             entry.id = entry.id.max(Uuid::from_u128(
                 previous.entry.id.as_u128().saturating_add(step),
@@ -186,7 +190,8 @@ impl State {
         Ok(entry)
     }
 
-    /// Replaces the stored entries. Known entries keep their end, so that it does not depend on the clock of the database.
+    /// Replaces the stored entries. Known entries keep their end, so that it does not depend on the
+    /// clock of the database.
     pub(super) fn replace(&mut self, stored: Vec<(Entry, Duration)>, now_us: u64) {
         let known = std::mem::take(&mut self.by_subject);
         let stored =

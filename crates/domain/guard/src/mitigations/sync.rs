@@ -22,17 +22,19 @@ const CONFIRM_POLL: Duration = Duration::from_millis(25);
 /// Servers that have applied an entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Confirmation {
-    /// Whether the database has the entry. Otherwise this server stores it later, unless it ends before.
+    /// Whether the database has the entry. Otherwise this server stores it later, unless it ends
+    /// before.
     pub is_stored: bool,
     /// Servers that have applied the entry or a newer one. This server is the first.
     pub confirmed: Vec<String>,
-    /// Other servers that were running in the last 30 seconds. They are unknown without the database.
+    /// Other servers that were running in the last 30 seconds. They are unknown without the
+    /// database.
     pub unconfirmed: Vec<String>,
 }
 
 impl Mitigations {
-    /// Stores the entries of this server, applies those of other servers, and updates the metrics. Runs until it is cancelled. Only one
-    /// call may run at a time.
+    /// Stores the entries of this server, applies those of other servers, and updates the metrics.
+    /// Runs until it is cancelled. Only one call may run at a time.
     pub async fn follow(&self) {
         tokio::join!(self.poll(), self.observe());
     }
@@ -52,7 +54,8 @@ impl Mitigations {
         confirmation
     }
 
-    /// Ends the registration after [`Mitigations::follow`], so that other servers do not wait for this one. Takes two seconds at most.
+    /// Ends the registration after [`Mitigations::follow`], so that other servers do not wait for
+    /// this one. Takes two seconds at most.
     pub async fn leave(&self) {
         let leave = async {
             self.exchange().await?;
@@ -96,7 +99,8 @@ impl Mitigations {
         confirmation.unconfirmed.is_empty()
     }
 
-    /// Stores the entries of this server and reads all current ones. Entries are also read if the database rejects writes.
+    /// Stores the entries of this server and reads all current ones. Entries are also read if the
+    /// database rejects writes.
     pub(super) async fn exchange(&self) -> Result<(), StoreError> {
         let stored = self.store_entries().await;
         let current = backend::current(&self.0.store).await?;

@@ -1,4 +1,5 @@
-/// Importance of a request. The last class is rejected first. The credentials of a request do not change its class.
+/// Importance of a request. The last class is rejected first. The credentials of a request do not
+/// change its class.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Class {
     /// Probes, and requests with which an operator ends an overload.
@@ -45,7 +46,8 @@ impl Class {
         }
     }
 
-    /// Returns the number of open requests of all classes at which this class is rejected. The rest is kept for higher classes.
+    /// Returns the number of open requests of all classes at which this class is rejected. The rest
+    /// is kept for higher classes.
     pub fn share_of(self, max_in_flight: usize) -> usize {
         let kept_percent = match self {
             Self::Control => return max_in_flight + CONTROL_RESERVE,

@@ -6,7 +6,8 @@ use stanchion_kernel::{Timestamp, Uuid};
 
 use crate::{GuardError, Name, Scope, Switch};
 
-/// Lifetime of a permanent setting: 100 years. A restore to PostgreSQL rounds times after the year 2255.
+/// Lifetime of a permanent setting: 100 years. A restore to PostgreSQL rounds times after the
+/// year 2255.
 const PERMANENT: Duration = Duration::from_hours(100 * 365 * 24);
 /// Maximum length of an author or a reason, in characters.
 const MAX_TEXT: usize = 500;
@@ -112,7 +113,8 @@ impl Action {
 }
 
 impl Origin {
-    /// Start of the credential of a server that acts by itself. Its mitigations give way to every decision of an operator.
+    /// Start of the credential of a server that acts by itself. Its mitigations give way to every
+    /// decision of an operator.
     pub const AUTOMATIC: &str = "investigator:";
 
     /// Whether a server has acted by itself.

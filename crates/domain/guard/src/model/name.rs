@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::UnknownName;
 
-/// Name of a mitigation or a queue: 1 to 64 of `a`–`z`, `0`–`9`, `-`, `_` and `.`, starting with a letter.
+/// Name of a mitigation or a queue: 1 to 64 of `a`–`z`, `0`–`9`, `-`, `_` and `.`, starting with a
+/// letter.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize, Serialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Name(Arc<str>);

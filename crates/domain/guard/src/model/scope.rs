@@ -20,7 +20,8 @@ pub enum Scope {
     Route(String),
     /// `client:203.0.113.7`. Create it with [`Scope::client`].
     Client(IpAddr),
-    /// `keyless:203.0.113.7,203.0.113.8`: requests without an API key from up to 32 addresses, which share the rate.
+    /// `keyless:203.0.113.7,203.0.113.8`: requests without an API key from up to 32 addresses,
+    /// which share the rate.
     Keyless(Vec<IpAddr>),
     /// `key:ID`, with the id of an API key.
     Key(Uuid),
@@ -34,7 +35,8 @@ impl Scope {
         Self::Client(Self::network(address))
     }
 
-    /// Returns an IPv4 address, or the /64 network of an IPv6 address, in which one client can choose any address.
+    /// Returns an IPv4 address, or the /64 network of an IPv6 address, in which one client can
+    /// choose any address.
     ///
     /// For 6to4 (RFC 3056) it is the /48 network, because that belongs to a single IPv4 address.
     pub fn network(address: IpAddr) -> IpAddr {

@@ -1,7 +1,8 @@
 //! Waiting requests of the anonymous clients of a class, or of its verified clients.
 //!
-//! The order is that of start-time fair queuing (Goyal et al., 1996), so that a burst delays mainly its own client. Overload is detected
-//! as in Controlled Delay (Nichols and Jacobson, 2012): the measured wait stays above a target, while that of a burst falls again.
+//! The order is that of start-time fair queuing (Goyal et al., 1996), so that a burst delays mainly
+//! its own client. Overload is detected as in Controlled Delay (Nichols and Jacobson, 2012): the
+//! measured wait stays above a target, while that of a burst falls again.
 
 use std::collections::VecDeque;
 use std::collections::hash_map::Entry;
@@ -45,7 +46,8 @@ pub(super) struct Backlog {
     /// Number of running and waiting requests of each client.
     open: HashMap<ClientId, usize>,
     round: usize,
-    /// Start of the period in which the oldest request has been late, and the number of late requests that have left since.
+    /// Start of the period in which the oldest request has been late, and the number of late
+    /// requests that have left since.
     late: Option<(Duration, u32)>,
     overloaded_until: Duration,
 }
@@ -125,7 +127,8 @@ impl Backlog {
         self.late = None;
     }
 
-    /// Returns the newest waiting request of the client with the most open requests, if it has more than `than`.
+    /// Returns the newest waiting request of the client with the most open requests, if it has more
+    /// than `than`.
     pub(super) fn place_of_busiest(&self, than: usize) -> Option<usize> {
         // Most rejections end here, without a lookup for each waiting request.
         if self.open.values().all(|open| *open <= than) {

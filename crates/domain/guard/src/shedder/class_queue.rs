@@ -8,7 +8,8 @@ use tokio::sync::oneshot;
 use super::backlog::{Backlog, Waits};
 use crate::{Class, ClassLoad, ClientId, Gradient, GradientConfig, Overloaded, Sample};
 
-/// Number of open requests from which a client is rejected early. A browser opens up to six connections.
+/// Number of open requests from which a client is rejected early. A browser opens up to six
+/// connections.
 const MANY: usize = 8;
 /// Slots and places of verified clients for each one of anonymous clients, while both wait.
 const VERIFIED_WEIGHT: usize = 3;
@@ -92,7 +93,8 @@ impl ClassQueue {
         }))
     }
 
-    /// Removes a request that has not begun. It may have received a slot or lost its place in the meantime.
+    /// Removes a request that has not begun. It may have received a slot or lost its place in the
+    /// meantime.
     pub(super) fn cancel(&mut self, client: ClientId, now: Duration, mut ticket: Ticket) {
         if ticket.granted.try_recv().is_ok() {
             return self.release(client, now);
@@ -120,7 +122,8 @@ impl ClassQueue {
         self.shed(now);
         while self.has_slot() && self.waiting() > 0 {
             let [anonymous, verified] = &mut self.backlogs;
-            // The second condition keeps slow requests from collecting all slots, although they get few turns.
+            // The second condition keeps slow requests from collecting all slots, although they get
+            // few turns.
             let is_due = self.verified_turns >= VERIFIED_WEIGHT
                 && anonymous.running * (VERIFIED_WEIGHT + 1) < self.gradient.limit();
             if anonymous.waiting() > 0 && (is_due || verified.waiting() == 0) {
@@ -155,8 +158,8 @@ impl ClassQueue {
         !may_wait || self.running() + self.waiting() >= self.max_open
     }
 
-    /// Returns the backlog and the place of the request that gives way to `client` in a full queue. It belongs to the other backlog if
-    /// that exceeds its share, and otherwise to a busier client.
+    /// Returns the backlog and the place of the request that gives way to `client` in a full queue.
+    /// It belongs to the other backlog if that exceeds its share, and otherwise to a busier client.
     fn place_for(&self, client: ClientId) -> Option<(usize, usize)> {
         let own = client.backlog();
         let other = 1 - client.backlog();

@@ -8,7 +8,8 @@ use stanchion_kernel::Timestamp;
 
 use super::*;
 
-/// Runs a client with three requests and a client with one, on one slot and two places in the queue.
+/// Runs a client with three requests and a client with one, on one slot and two places in the
+/// queue.
 fn check(end: fn(Slot)) {
     let model = move || {
         let config = ShedderConfig {

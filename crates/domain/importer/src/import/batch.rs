@@ -12,8 +12,9 @@ use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use super::{BadLine, Run};
 use crate::plan::{Draft, Keys};
 
-/// Number of rows that fills a batch. Other writers wait for its transaction, and a limit check fails after one second.
-/// Smaller batches are slower, because each commit writes most of the same index pages again.
+/// Number of rows that fills a batch. Other writers wait for its transaction, and a limit check
+/// fails after one second. Smaller batches are slower, because each commit writes most of the same
+/// index pages again.
 pub(super) const MAX_ROWS: usize = 1_000;
 /// Size that fills a batch, because long descriptions take longer to write.
 const MAX_BYTES: usize = 2 << 20;
@@ -28,9 +29,11 @@ pub(super) struct Item {
     pub keys: Keys,
     /// The [`hash`] of each key. A collision only makes one draft wait for another.
     pub hashes: Vec<u64>,
-    /// The id of the product if it is new. It is chosen here, so that the ids follow the file's order although batches overtake each other.
+    /// The id of the product if it is new. It is chosen here, so that the ids follow the file's
+    /// order although batches overtake each other.
     pub id: Uuid,
-    /// The line of NDJSON, for the check for duplicates. The readers of CSV check their rows themselves.
+    /// The line of NDJSON, for the check for duplicates. The readers of CSV check their rows
+    /// themselves.
     pub line: Option<u64>,
 }
 

@@ -1,4 +1,5 @@
-//! Bundles can come before their components in a file, so their drafts are deferred until the others are written.
+//! Bundles can come before their components in a file, so their drafts are deferred until the
+//! others are written.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -15,7 +16,8 @@ pub(super) enum Pass {
     First,
     /// Another deferred draft may still create a component.
     Again,
-    /// The deferred drafts wait for each other, so their products are written without the new bundles first.
+    /// The deferred drafts wait for each other, so their products are written without the new
+    /// bundles first.
     Parts,
     /// A missing component is an error.
     Last,
@@ -27,7 +29,8 @@ pub(super) struct Bundles(Mutex<Known>);
 
 #[derive(Default)]
 struct Known {
-    /// The key hashes of the deferred drafts. A later draft with one of them must not overtake these.
+    /// The key hashes of the deferred drafts. A later draft with one of them must not overtake
+    /// these.
     deferred: HashSet<u64>,
     /// Whether the file makes a SKU a bundle, or makes it stop being one.
     becomes_bundle: HashMap<String, bool>,
@@ -68,7 +71,8 @@ impl Bundles {
     }
 }
 
-/// Leaves out the new bundles of a product, and the changes of its stored ones, so that none is sold without its components.
+/// Leaves out the new bundles of a product, and the changes of its stored ones, so that none is
+/// sold without its components.
 pub(super) fn leave_out(input: &mut ProductInput, current: Option<&Product>) {
     input.variants.retain_mut(|new| {
         if new.fields.components.is_empty() {
@@ -82,8 +86,9 @@ pub(super) fn leave_out(input: &mut ProductInput, current: Option<&Product>) {
     });
 }
 
-/// Returns whether the components that a write takes from other products are there. They are checked against the catalog as the whole file
-/// leaves it, so that the result depends neither on the order of the lines nor on whether they are written.
+/// Returns whether the components that a write takes from other products are there. They are
+/// checked against the catalog as the whole file leaves it, so that the result depends neither on
+/// the order of the lines nor on whether they are written.
 pub(super) async fn has_components(
     run: &Run,
     current: Option<&Product>,

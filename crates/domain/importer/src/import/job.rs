@@ -1,11 +1,14 @@
 //! Writes the drafts of one batch.
 //!
-//! Products are read, planned and written without a lock in between. If another client has changed a product in the meantime, it is read
-//! and planned again. No change is lost, and the database never waits for a plan. Several drafts for the same product
-//! share one write if they can (see [`super::round`]). Otherwise an attempt takes only the first, so that the next one sees its result.
+//! Products are read, planned and written without a lock in between. If another client has changed
+//! a product in the meantime, it is read and planned again. No change is lost, and the database
+//! never waits for a plan. Several drafts for the same product share one write if they can (see
+//! [`super::round`]). Otherwise an attempt takes only the first, so that the next one sees its
+//! result.
 //!
-//! An attempt can finish no draft, because of locks, changes, or one product that the database rejects. The next attempt then takes a
-//! single draft and plans it under its product's lock, which succeeds even if that changes all the time. Each success doubles the number.
+//! An attempt can finish no draft, because of locks, changes, or one product that the database
+//! rejects. The next attempt then takes a single draft and plans it under its product's lock, which
+//! succeeds even if that changes all the time. Each success doubles the number.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -25,17 +28,21 @@ use super::{BadLine, ImportFailure, Run, snapshot, surprises};
 use crate::plan::{Context, Stored};
 use crate::withdrawn;
 
-/// Time for which SQLite's lock stays free before a batch with stock. Other processes poll for it, and would otherwise starve.
+/// Time for which SQLite's lock stays free before a batch with stock. Other processes poll for it,
+/// and would otherwise starve.
 const SQLITE_PAUSE: Duration = Duration::from_millis(5);
-/// Largest number of attempts in a row that finish no draft. A busy database needs no pause, because each waits for a timeout.
+/// Largest number of attempts in a row that finish no draft. A busy database needs no pause,
+/// because each waits for a timeout.
 const MAX_FAILURES: u32 = 30;
-/// Number of such attempts after which a SKU or slug that the database reports as taken no longer counts as a race.
+/// Number of such attempts after which a SKU or slug that the database reports as taken no longer
+/// counts as a race.
 const MAX_RACES: u32 = 5;
 /// Number of drafts after which other tasks can run.
 const YIELD_AFTER: usize = 50;
 /// Time for which a transaction should keep the other writers of a SQLite file waiting.
 const LOCK_TIME: Duration = Duration::from_millis(50);
-/// Smallest limit for the rows of an attempt, because on a slow disk even an empty commit takes long.
+/// Smallest limit for the rows of an attempt, because on a slow disk even an empty commit takes
+/// long.
 const MIN_ROWS: usize = 100;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -124,7 +131,8 @@ impl Job<'_> {
         Ok(())
     }
 
-    /// Moves the first draft to the end, because its product may stay locked. Those that must follow it move along.
+    /// Moves the first draft to the end, because its product may stay locked. Those that must
+    /// follow it move along.
     fn postpone_first(&mut self) {
         let mut hashes = HashSet::<u64>::new();
         let mut postponed = Vec::new();
@@ -140,7 +148,8 @@ impl Job<'_> {
         self.open.extend(postponed);
     }
 
-    /// Reads some products, plans and writes them. Those that another client has changed in the meantime stay open.
+    /// Reads some products, plans and writes them. Those that another client has changed in the
+    /// meantime stay open.
     async fn attempt(&mut self) -> Result<(), CatalogError> {
         let catalog = &self.run.importer.catalog;
         let items = self.items;
@@ -278,7 +287,8 @@ impl Job<'_> {
         }
     }
 
-    /// Prepares a write, and finds the conflicts that the database would report only by failing a whole batch, and not in a dry run.
+    /// Prepares a write, and finds the conflicts that the database would report only by failing a
+    /// whole batch, and not in a dry run.
     fn prepare(
         &self,
         at: usize,
@@ -287,7 +297,8 @@ impl Job<'_> {
         stored: &Stored,
     ) -> Result<Option<Write>, CatalogError> {
         let current = id.and_then(|id| stored.with_id(id));
-        // A line of NDJSON has checked that it overwrites all unreadable fields. Any other draft would store their placeholders.
+        // A line of NDJSON has checked that it overwrites all unreadable fields. Any other draft
+        // would store their placeholders.
         if let Some(product) = current.filter(|_| self.items[at].line.is_none()) {
             product.check_readable()?;
         }
@@ -440,7 +451,8 @@ impl Job<'_> {
         Ok(())
     }
 
-    /// Writes a product without its new bundles, so that other products find their components. A later pass completes or rejects it.
+    /// Writes a product without its new bundles, so that other products find their components. A
+    /// later pass completes or rejects it.
     async fn write_parts(&self, at: usize, stored: &Stored) -> Result<(), CatalogError> {
         let plan = self.items[at].draft.plan(stored, &self.context());
         let Some(mut input) = plan.input else {
@@ -500,7 +512,8 @@ impl Job<'_> {
     fn fail(&mut self, planned: Planned, error: CatalogError) -> Result<(), CatalogError> {
         match error {
             CatalogError::Store(_) => return Err(error),
-            // Another client has taken it since the products were read, so the next plan will know its owner.
+            // Another client has taken it since the products were read, so the next plan will know
+            // its owner.
             CatalogError::SkuTaken { .. } | CatalogError::SlugTaken { .. }
                 if self.failures < MAX_RACES => {}
             error => self.finish(planned.refused(error)),

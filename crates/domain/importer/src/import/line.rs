@@ -108,7 +108,8 @@ const VALUE_BYTES: usize = 64;
 /// Length up to which a line is not weighed, because it cannot need much memory.
 const SHORT_BYTES: usize = 8 << 10;
 
-/// A line of NDJSON. It is parsed only when it is planned, so that a waiting line takes little memory.
+/// A line of NDJSON. It is parsed only when it is planned, so that a waiting line takes little
+/// memory.
 pub(super) struct ProductLine {
     number: u64,
     text: String,
@@ -316,7 +317,8 @@ impl Draft for ProductLine {
     }
 }
 
-/// Rejects a new variant without options beside a stored one that the line does not list. It is probably that one under a previous SKU.
+/// Rejects a new variant without options beside a stored one that the line does not list. It is
+/// probably that one under a previous SKU.
 fn check_distinct(input: &ProductInput) -> Result<(), FieldError> {
     let variants = input.variants.iter();
     let mut plain = variants.filter(|variant| variant.fields.options.is_empty());
@@ -339,7 +341,8 @@ pub(crate) fn explain_required(errors: &mut [FieldError]) {
     }
 }
 
-/// Estimates the memory of a parsed line, in units of one value. A line of tiny objects would need a hundred times its size.
+/// Estimates the memory of a parsed line, in units of one value. A line of tiny objects would need
+/// a hundred times its size.
 fn weight(line: &str) -> usize {
     let mut weight = 0;
     let mut is_text = false;

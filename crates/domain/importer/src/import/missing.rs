@@ -1,7 +1,7 @@
 //! Finds the products and variants that a complete file lacks, and withdraws them.
 //!
-//! Absence proves a deletion only if the whole file was understood. A rejected row may be the very product that seems to be missing, so
-//! any doubt stops the comparison.
+//! Absence proves a deletion only if the whole file was understood. A rejected row may be the very
+//! product that seems to be missing, so any doubt stops the comparison.
 
 use std::collections::HashSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -33,7 +33,8 @@ pub struct Missing {
     pub variants: u64,
     /// The first 1,000 of both.
     pub items: Vec<MissingItem>,
-    /// Whether the products were archived and the variants disabled, or would be without the dry run.
+    /// Whether the products were archived and the variants disabled, or would be without the dry
+    /// run.
     pub withdrawn: bool,
     /// Reason why the comparison was skipped, or why a product could not be withdrawn.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -66,10 +67,12 @@ impl Missing {
     }
 }
 
-/// The products and variants that a file has. They are kept by id, because a row can change its SKU.
+/// The products and variants that a file has. They are kept by id, because a row can change its
+/// SKU.
 pub(super) struct Listed {
     ids: Mutex<HashSet<Uuid>>,
-    /// An id from the start of the import. The file cannot know about anything that was created later.
+    /// An id from the start of the import. The file cannot know about anything that was created
+    /// later.
     start: Uuid,
 }
 
@@ -155,7 +158,8 @@ fn doubt(summary: &ImportSummary, file: &Report) -> Option<&'static str> {
     }
 }
 
-/// Compares the catalog with a CSV file that was imported to its end. Returns `None` unless the user has declared it complete.
+/// Compares the catalog with a CSV file that was imported to its end. Returns `None` unless the
+/// user has declared it complete.
 pub(super) async fn find(
     run: &Run,
     summary: &ImportSummary,

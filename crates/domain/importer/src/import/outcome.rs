@@ -81,7 +81,8 @@ impl Planned {
         let stage = |line: u64, stock: &StatedStock| match variants.get(&*stock.sku) {
             _ if bad_lines.contains(&line) => Stage::Skipped,
             Some(variant) if variant.before.is_none() => Stage::First,
-            // After a dry run, a variant that stops being a bundle still is one, and would refuse its quantity.
+            // After a dry run, a variant that stops being a bundle still is one, and would refuse
+            // its quantity.
             Some(variant)
                 if options.dry_run && options.set_stock && variant.changes_components() =>
             {
@@ -164,7 +165,8 @@ impl Planned {
                 if set_stock {
                     *stage = Stage::Applied;
                 }
-                // The stock that variants share has no row of its own, and counts for the first one.
+                // The stock that variants share has no row of its own, and counts for the first
+                // one.
                 let mut rows = self.rows.iter();
                 let own = rows.position(|(row, _)| row.sku.as_ref() == Some(&stock.sku));
                 if let Some((_, effect)) = self.rows.get_mut(own.unwrap_or(0))
@@ -266,7 +268,8 @@ async fn apply_later_stock(run: &Run, plans: &mut [Planned]) -> Result<(), Catal
     Ok(())
 }
 
-/// Fails the rows whose quantities would have changed the stock with `set_stock`, so that a list of counts cannot succeed without effect.
+/// Fails the rows whose quantities would have changed the stock with `set_stock`, so that a list of
+/// counts cannot succeed without effect.
 async fn reject_skipped_quantities(run: &Run, plans: &mut [Planned]) -> Result<(), CatalogError> {
     let mut stocks = Vec::new();
     let mut places = Vec::new();

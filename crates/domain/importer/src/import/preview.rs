@@ -26,41 +26,48 @@ const MAIN_FIELDS: [&str; 6] = [
     "status",
 ];
 
-/// A variant that an import would create or change. The changes of a product's own fields are listed once, with one of its variants.
+/// A variant that an import would create or change. The changes of a product's own fields are
+/// listed once, with one of its variants.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, ToSchema)]
 pub struct ProductChange {
     /// SKU after the import.
     pub sku: String,
     /// Name of its product after the import.
     pub name: String,
-    /// Whether the variant would be created. Only its categories, prices and status are listed then.
+    /// Whether the variant would be created. Only its categories, prices and status are listed
+    /// then.
     pub is_new: bool,
     /// The fields that would change.
     pub fields: Vec<FieldChange>,
 }
 
-/// A field that an import would change. A value of more than 160 characters is shortened to the text around its first difference.
+/// A field that an import would change. A value of more than 160 characters is shortened to the
+/// text around its first difference.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct FieldChange {
-    /// A field of the product or the variant, `sale/price`, `sale/starts_at`, `sale/ends_at`, `options/NAME`, `attributes/NAME`,
-    /// `private_attributes/NAME`, `quantity`, `quantity/LOCATION`, or `confirmed` for the units in unshipped orders. The variant's own
-    /// description and attributes have the prefix `variant/`, and its fields in a market `markets/KEY/`. A variant whose new `sku` is
-    /// `null` would be removed. Translated texts and their `outdated` have the prefix `translations/TAG/`.
+    /// A field of the product or the variant, `sale/price`, `sale/starts_at`, `sale/ends_at`,
+    /// `options/NAME`, `attributes/NAME`, `private_attributes/NAME`, `quantity`,
+    /// `quantity/LOCATION`, or `confirmed` for the units in unshipped orders. The variant's own
+    /// description and attributes have the prefix `variant/`, and its fields in a market
+    /// `markets/KEY/`. A variant whose new `sku` is `null` would be removed. Translated texts and
+    /// their `outdated` have the prefix `translations/TAG/`.
     #[schema(example = "regular_price")]
     pub field: String,
-    /// Current value; `null` if there is none. `regular_price`, `sale/price` and `cost` are objects with `amount`, `decimal` and
-    /// `currency`.
+    /// Current value; `null` if there is none. `regular_price`, `sale/price` and `cost` are objects
+    /// with `amount`, `decimal` and `currency`.
     pub old: Value,
     /// Value after the import; `null` if there is none.
     pub new: Value,
 }
 
-/// Collects the changes of the first 200 variants by SKU, so the order in which batches finish does not matter.
+/// Collects the changes of the first 200 variants by SKU, so the order in which batches finish does
+/// not matter.
 #[derive(Debug, Default)]
 pub struct Preview(Mutex<BTreeMap<String, ProductChange>>);
 
 impl Preview {
-    /// Records the effect of a write. The changes of the product's own fields are listed with the variant that has the SKU `first`.
+    /// Records the effect of a write. The changes of the product's own fields are listed with the
+    /// variant that has the SKU `first`.
     pub(super) fn add(
         &self,
         current: Option<&Product>,
@@ -113,7 +120,8 @@ impl Preview {
         });
     }
 
-    /// Records a change of a number of units. A second change of a field continues the first. It does not set the name of the product.
+    /// Records a change of a number of units. A second change of a field continues the first. It
+    /// does not set the name of the product.
     pub fn add_units(&self, sku: &str, field: &str, old: i64, new: i64) {
         self.change(sku, |change| {
             match change.fields.iter_mut().find(|known| known.field == field) {
@@ -196,7 +204,8 @@ fn variant_fields(
     all
 }
 
-/// Returns the fields of a document, with each attribute and each part of the sale as a field of its own.
+/// Returns the fields of a document, with each attribute and each part of the sale as a field of
+/// its own.
 fn fields(document: &Value, currency: &str) -> BTreeMap<String, Value> {
     let mut fields = BTreeMap::new();
     for (name, value) in document.as_object().into_iter().flatten() {

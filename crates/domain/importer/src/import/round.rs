@@ -1,7 +1,8 @@
 //! Collects the writes of one attempt, with at most one for each product.
 //!
-//! A price list has a draft for each variant. These form a *chain*: each is planned on the result of the one before it, and the product is
-//! written once. A write that creates a product, changes its slug or reaches the stock is never part of a chain.
+//! A price list has a draft for each variant. These form a *chain*: each is planned on the result
+//! of the one before it, and the product is written once. A write that creates a product, changes
+//! its slug or reaches the stock is never part of a chain.
 
 use std::collections::{HashMap, HashSet};
 
@@ -27,7 +28,8 @@ pub(super) struct Round {
 }
 
 impl Round {
-    /// Adds a plan without a write. If its product has a chain, the plan is valid only once that is written.
+    /// Adds a plan without a write. If its product has a chain, the plan is valid only once that is
+    /// written.
     pub(super) fn add_unwritten(&mut self, planned: Planned, owners: &[Uuid]) {
         let mut ids = planned.product.iter().chain(owners);
         match ids.find_map(|id| Some(self.chains.get(id)?.0)) {
@@ -36,7 +38,8 @@ impl Round {
         }
     }
 
-    /// Adds a write, unless it must wait for a chain. Returns whether `stored` has its result, so that further drafts can follow.
+    /// Adds a write, unless it must wait for a chain. Returns whether `stored` has its result, so
+    /// that further drafts can follow.
     pub(super) fn add(
         &mut self,
         planned: Planned,

@@ -7,19 +7,22 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use super::line::Reason;
 use crate::EarlierLine;
 
-/// Largest number of SKUs that all imports of a process compare at the same time. They take up to 450 MB of memory.
+/// Largest number of SKUs that all imports of a process compare at the same time. They take up to
+/// 450 MB of memory.
 pub(super) const MAX_SKUS: usize = 10_000_000;
 /// Number of SKUs for which an import reserves memory at once.
 const BLOCK: u32 = 1_000;
 
 /// SKUs of an import, to find a second line with the same SKU.
 ///
-/// It stores a hash of 64 bits with a secret key for each SKU. Two of ten million different SKUs have the same hash with a
-/// probability of 3 in a million. The second line is then reported and not imported.
+/// It stores a hash of 64 bits with a secret key for each SKU. Two of ten million different SKUs
+/// have the same hash with a probability of 3 in a million. The second line is then reported and
+/// not imported.
 pub(crate) struct SeenSkus(Mutex<Skus>);
 
 struct Skus {
-    /// The line that has claimed each hash. Two halves of a hash take less memory than an aligned `u64`.
+    /// The line that has claimed each hash. Two halves of a hash take less memory than an aligned
+    /// `u64`.
     first_lines: HashMap<[u32; 2], u32>,
     /// Number of further SKUs that imports of this process can compare.
     free: Arc<Semaphore>,

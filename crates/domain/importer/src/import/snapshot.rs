@@ -9,7 +9,8 @@ use crate::plan::{Keys, Stored};
 
 /// Size of the stored products that are read and written at once.
 const MAX_BYTES: usize = 1 << 20;
-/// Largest size of the products that are loaded for one draft. If it names more, the database still refuses to give their SKUs away.
+/// Largest size of the products that are loaded for one draft. If it names more, the database still
+/// refuses to give their SKUs away.
 const MAX_DRAFT_BYTES: usize = 48 << 20;
 
 /// Returns for each draft the ids of the products that have one of its keys.
@@ -43,7 +44,8 @@ pub(super) async fn owners(
     Ok(drafts.iter().map(owners).collect())
 }
 
-/// Loads the [`owners`] of as many drafts as fit, and at least those of the first. Returns them with the number of these drafts.
+/// Loads the [`owners`] of as many drafts as fit, and at least those of the first. Returns them
+/// with the number of these drafts.
 pub(super) async fn load(
     catalog: &Catalog,
     owners: &[Vec<Uuid>],

@@ -9,9 +9,11 @@ use unicode_normalization::UnicodeNormalization as _;
 use crate::plan::Row;
 use crate::shop_file::{Warning, has_ended};
 
-/// Factor from which an import warns of a new price. Its typical mistake is a wrong decimal mark, perhaps in a price that has also changed.
+/// Factor from which an import warns of a new price. Its typical mistake is a wrong decimal mark,
+/// perhaps in a price that has also changed.
 const IMPORT_PRICE_FACTOR: i64 = 5;
-/// Factor by which a bulk change can change a price without a warning. Its typical mistake is "set to 10" instead of "lower by 10".
+/// Factor by which a bulk change can change a price without a warning. Its typical mistake is "set
+/// to 10" instead of "lower by 10".
 const BULK_PRICE_FACTOR: i64 = 2;
 
 /// Says whether the lower and the higher of two prices are surprisingly far apart.
@@ -42,7 +44,8 @@ struct PriceList<'a> {
 }
 
 impl<'a> PriceList<'a> {
-    /// Lists the shop, and each market in which a variant has or had an entry. The others would only repeat the shop's warnings.
+    /// Lists the shop, and each market in which a variant has or had an entry. The others would
+    /// only repeat the shop's warnings.
     fn all_of(
         old: Option<&'a VariantFields>,
         new: &'a VariantFields,
@@ -64,7 +67,8 @@ impl<'a> PriceList<'a> {
             })
     }
 
-    /// Returns `None` if the variant has no price here. A converted price counts, so that a variant's first own price is checked too.
+    /// Returns `None` if the variant has no price here. A converted price counts, so that a
+    /// variant's first own price is checked too.
     fn offer(self, fields: &VariantFields, status: Status) -> Option<Offer> {
         let Some(market) = self.market else {
             return Some(Offer {
@@ -120,7 +124,8 @@ pub(super) fn first_sku<'a>(
         .unwrap_or_default()
 }
 
-/// Returns the warnings about the prices in a bulk change's write, one for each finding. They have no line.
+/// Returns the warnings about the prices in a bulk change's write, one for each finding. They have
+/// no line.
 pub fn surprising_prices(
     current: &Product,
     write: &Write,
@@ -146,9 +151,11 @@ pub fn surprising_prices(
     warnings
 }
 
-/// Returns the warnings about an undo's write. If a price was 10 instead of 660 when a sale took 20 % off, shoppers would still pay 8.
+/// Returns the warnings about an undo's write. If a price was 10 instead of 660 when a sale took
+/// 20 % off, shoppers would still pay 8.
 ///
-/// `is_later` says whether a variant's sale, in the shop or in a market, is newer than the price that is undone. It may then be computed from it.
+/// `is_later` says whether a variant's sale, in the shop or in a market, is newer than the price
+/// that is undone. It may then be computed from it.
 pub fn kept_sales(
     current: &Product,
     write: &Write,
@@ -190,7 +197,8 @@ fn becomes_too_cheap(sale_price: i64, old_price: i64, new_price: i64) -> bool {
         && sale_price.saturating_mul(BULK_PRICE_FACTOR) < new_price
 }
 
-/// Compares a write with the stored product. Returns each finding with its line, its kind and an example.
+/// Compares a write with the stored product. Returns each finding with its line, its kind and an
+/// example.
 pub(super) fn find(
     current: Option<&Product>,
     write: &Write,
@@ -275,7 +283,8 @@ pub(super) fn find(
     found
 }
 
-/// Finds the values of an option that the search's filters treat as one, such as `M` and `m`, if a written variant has one of them.
+/// Finds the values of an option that the search's filters treat as one, such as `M` and `m`, if a
+/// written variant has one of them.
 pub(super) fn similar_options(write: &Write, rows: &[Row]) -> Vec<(u64, &'static str, String)> {
     let mut found = Vec::new();
     // These include the values of the variants that stay as they are.

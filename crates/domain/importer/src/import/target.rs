@@ -12,7 +12,8 @@ use stanchion_store::Tx;
 use super::Preview;
 use crate::Gallery;
 
-/// The backorder limit of a variant that continues selling when it is out of stock. The shop systems have no limit.
+/// The backorder limit of a variant that continues selling when it is out of stock. The shop
+/// systems have no limit.
 pub const BACKORDER_LIMIT: i64 = 1_000_000;
 
 /// What a shop file says about the stock of a SKU.
@@ -29,7 +30,8 @@ pub struct StatedStock {
 /// The quantity of a SKU in a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StatedQuantity {
-    /// The units that another shop can still sell. A negative number stands for units that it has sold and not shipped.
+    /// The units that another shop can still sell. A negative number stands for units that it has
+    /// sold and not shipped.
     Available(i64),
     /// A count in our own CSV.
     OnHand {
@@ -42,7 +44,8 @@ pub enum StatedQuantity {
     },
 }
 
-/// Stock and images of imported products, which other crates own. In a dry run, no method may write.
+/// Stock and images of imported products, which other crates own. In a dry run, no method may
+/// write.
 ///
 /// [`CatalogError::Store`] ends the import. Any other error rejects only the rows of its product.
 #[async_trait]
@@ -53,22 +56,25 @@ pub trait ImportTarget: Send + Sync {
     /// Returns the collector for the changes that a dry run finds.
     fn preview(&self) -> &Preview;
 
-    /// Removes the unknown fields from a line of NDJSON that is a response of the API, which a newer release may have written. Returns
-    /// their names for the report, if there were any.
+    /// Removes the unknown fields from a line of NDJSON that is a response of the API, which a
+    /// newer release may have written. Returns their names for the report, if there were any.
     fn remove_unknown_fields(&self, line: &mut Value) -> Result<Option<String>, CatalogError>;
 
-    /// Stores one write that [reaches the stock](Write::reaches_stock), together with the stock of its new variants. `stocks` has all that
-    /// the file says about the product. Returns `false` if the product has changed since it was read.
+    /// Stores one write that [reaches the stock](Write::reaches_stock), together with the stock of
+    /// its new variants. `stocks` has all that the file says about the product. Returns `false` if
+    /// the product has changed since it was read.
     async fn store(
         &self,
         write: Arc<[Write]>,
         stocks: &[&StatedStock],
     ) -> Result<bool, CatalogError>;
 
-    /// Sets the backorder limits and the quantities of new variants in their transaction, because a later import would skip the quantities.
+    /// Sets the backorder limits and the quantities of new variants in their transaction, because a
+    /// later import would skip the quantities.
     async fn first_stock(&self, tx: &mut Tx, stocks: &[&StatedStock]) -> Result<(), CatalogError>;
 
-    /// Like [`ImportTarget::first_stock`] for variants that existed before. Returns for each whether its stock has changed.
+    /// Like [`ImportTarget::first_stock`] for variants that existed before. Returns for each
+    /// whether its stock has changed.
     async fn later_stock(
         &self,
         stocks: &[StatedStock],

@@ -1,4 +1,5 @@
-//! Writes several batches at the same time, as many as the database can use, and reports their results.
+//! Writes several batches at the same time, as many as the database can use, and reports their
+//! results.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -14,7 +15,8 @@ use super::outcome::Outcome;
 use super::{BadLine, ImportEvent, ImportFailure, ImportSummary, ImportedStock, Run, job};
 use crate::shop_file::Warnings;
 
-/// Largest size of the deferred drafts. Beyond it they are written, and fail if their components come later in the file.
+/// Largest size of the deferred drafts. Beyond it they are written, and fail if their components
+/// come later in the file.
 const MAX_DEFERRED_BYTES: usize = 64 << 20;
 
 pub(super) struct Writer {
@@ -102,7 +104,8 @@ impl Writer {
             || self.running.values().any(|other| !other.is_disjoint(&batch.hashes))
     }
 
-    /// Writes the deferred drafts. One of them can contain a component that another needs, so this repeats while it makes progress.
+    /// Writes the deferred drafts. One of them can contain a component that another needs, so this
+    /// repeats while it makes progress.
     async fn write_deferred(&mut self) -> Result<(), ImportFailure> {
         let mut pass = if self.run.options.dry_run {
             Pass::Last

@@ -89,9 +89,11 @@ pub(super) enum Custom {
 pub(super) struct Columns {
     pub format: Format,
     pub headers: Vec<String>,
-    /// The field that the user has stated for each column. In our own CSV, also the one that its header names.
+    /// The field that the user has stated for each column. In our own CSV, also the one that its
+    /// header names.
     pub stated: Vec<Option<String>>,
-    /// Column of each field. The number is that of an option, or tells the columns of SEO plugins apart. Otherwise it is 0.
+    /// Column of each field. The number is that of an option, or tells the columns of SEO plugins
+    /// apart. Otherwise it is 0.
     pub fields: BTreeMap<(&'static str, u32), usize>,
     /// Metafields: the column, the name of the attribute, and its kind.
     pub custom: Vec<(usize, String, Custom)>,
@@ -154,7 +156,8 @@ impl Columns {
         if stated.iter().flatten().any(|field| field == "sku") {
             return own;
         }
-        // Any supplier has headers such as `Brand` and `Type`, so they must not turn a list with our columns into a file of WooCommerce.
+        // Any supplier has headers such as `Brand` and `Type`, so they must not turn a list with
+        // our columns into a file of WooCommerce.
         let is_only_ours = |at: usize| {
             matches!(&*headers[at], "sku" | "id") || (own.is_used(at) && !woo.is_used(at))
         };
@@ -210,7 +213,8 @@ impl Columns {
         named.count() + stated.count()
     }
 
-    /// Whether a file of a shop system does not say which rows belong together. It can then change only stored variants.
+    /// Whether a file of a shop system does not say which rows belong together. It can then change
+    /// only stored variants.
     pub(super) fn is_list(&self) -> bool {
         !self.has(&[if self.format == Format::WooCommerce {
             "type"
@@ -219,7 +223,8 @@ impl Columns {
         }])
     }
 
-    /// Whether the file has all that it takes to create products, unlike a list of prices or quantities.
+    /// Whether the file has all that it takes to create products, unlike a list of prices or
+    /// quantities.
     pub(super) fn has_products(&self) -> bool {
         if self.format == Format::Stanchion {
             self.is_stated("name") && (self.is_stated("regular_price") || self.is_stated("price"))
@@ -232,7 +237,8 @@ impl Columns {
         self.stated.iter().flatten().any(|field| field == name)
     }
 
-    /// Whether both can be parts of one export. Each part has only the attributes and metafields of its own products.
+    /// Whether both can be parts of one export. Each part has only the attributes and metafields of
+    /// its own products.
     pub(super) fn is_same_export(&self, other: &Self) -> bool {
         let fixed = |columns: &Self| -> Vec<&str> {
             let fields = columns.fields.keys().map(|(field, _)| *field);
@@ -325,10 +331,11 @@ impl Columns {
         ShopFileError::Columns { reason, columns }
     }
 
-    /// Lists the columns for the user, with proposals for the `undecided` ones, or for all if there are none.
+    /// Lists the columns for the user, with proposals for the `undecided` ones, or for all if there
+    /// are none.
     ///
-    /// Users follow a proposal without checking it. So a column that resembles a price or a quantity gets a field or no proposal, but never
-    /// `ignore`.
+    /// Users follow a proposal without checking it. So a column that resembles a price or a
+    /// quantity gets a field or no proposal, but never `ignore`.
     pub(super) fn described(&self, undecided: &BTreeSet<usize>) -> Vec<Column> {
         let is_export = self.format == Format::Shopify
             || !self.is_list()
@@ -369,7 +376,8 @@ impl Columns {
         field != "sku" && mapped.is_used(at) && !(0..stated.len()).any(is_lost)
     }
 
-    /// Finds the column that is stated to be `regular_price`, and whose header leaves no doubt of that.
+    /// Finds the column that is stated to be `regular_price`, and whose header leaves no doubt of
+    /// that.
     pub(super) fn certain_regular_price(&self) -> Option<usize> {
         let mut fields = self.stated.iter().map(Option::as_deref);
         let at = fields.position(|field| field == Some("regular_price"))?;
@@ -501,7 +509,8 @@ impl Columns {
         }
     }
 
-    /// Recognizes a complete export in any language by its weight and three dimensions. Newer versions have two more columns before them.
+    /// Recognizes a complete export in any language by its weight and three dimensions. Newer
+    /// versions have two more columns before them.
     fn fill_by_position(&mut self) {
         let unit = |at: usize| Some(parenthesis(self.headers.get(at)?)?.1);
         let fits = |at: &usize| unit(*at).is_some() && at + 20 < self.headers.len();
@@ -532,7 +541,8 @@ impl Columns {
             let is_free = self.stated[at].is_none() && !self.is_used(at);
             if field != "-" && is_free && !self.fields.contains_key(&key) {
                 self.fields.insert(key, at);
-                // The values of the tax status are the same in all languages, so it cannot be misread.
+                // The values of the tax status are the same in all languages, so it cannot be
+                // misread.
                 if field != "taxable" {
                     self.guessed.get_or_insert(at);
                 }

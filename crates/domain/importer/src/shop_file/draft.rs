@@ -1,7 +1,8 @@
 //! What a file of Shopify or WooCommerce says about one product.
 //!
-//! A later file often has only some columns, so nearly every value here can be unknown. [`super::matching`] finds the stored product and
-//! variants, and [`super::edit`] applies the values to them.
+//! A later file often has only some columns, so nearly every value here can be unknown.
+//! [`super::matching`] finds the stored product and variants, and [`super::edit`] applies the
+//! values to them.
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -29,7 +30,8 @@ pub(super) struct ProductRows {
     pub currency: String,
     /// The product's handle in Shopify, or its ID in WooCommerce.
     pub source_id: Option<String>,
-    /// The slugs that it may have, the preferred one first. WooCommerce has several, because names can repeat.
+    /// The slugs that it may have, the preferred one first. WooCommerce has several, because names
+    /// can repeat.
     pub slugs: Vec<String>,
     /// The name in its first row.
     pub name: Option<String>,
@@ -56,7 +58,8 @@ pub(super) enum Shape {
     Orphans,
     /// A simple product of WooCommerce.
     Single,
-    /// A row of a file without `Handle` or `Type`, such as a price list. It changes only its stored variant.
+    /// A row of a file without `Handle` or `Type`, such as a price list. It changes only its stored
+    /// variant.
     List,
 }
 
@@ -64,7 +67,8 @@ pub(super) enum Shape {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct KnownColumns {
     pub has_sku: bool,
-    /// Whether the file has names and prices. Only then can it add products and variants, or restore withdrawn ones.
+    /// Whether the file has names and prices. Only then can it add products and variants, or
+    /// restore withdrawn ones.
     pub has_products: bool,
     /// Whether the file gives the order of the variants.
     pub has_order: bool,
@@ -84,7 +88,8 @@ pub(super) struct ProductCells {
     pub attributes: AttributeCells,
 }
 
-/// Columns that can each hide a product or a variant, and whether they do. A missing column or an empty cell has no entry.
+/// Columns that can each hide a product or a variant, and whether they do. A missing column or an
+/// empty cell has no entry.
 pub(super) type Vetoes = BTreeMap<&'static str, bool>;
 
 /// A description, which WooCommerce has in the two columns `summary` and `description`.
@@ -99,7 +104,8 @@ pub(super) enum Categories {
     Unknown,
     /// WooCommerce lists all, here with the main one first.
     All(Vec<String>),
-    /// Shopify has only candidates for the main one: the merchant's own product type, and a category of its standard taxonomy.
+    /// Shopify has only candidates for the main one: the merchant's own product type, and a
+    /// category of its standard taxonomy.
     Main {
         kind: Cell<String>,
         standard: Cell<String>,
@@ -136,7 +142,8 @@ pub(super) struct VariantRow {
     /// The SKU cell, even if it is not usable.
     pub sku: String,
     pub claim: Claim,
-    /// SKUs for the case that it cannot have its own, the preferred one first. Empty if nothing else identifies the row.
+    /// SKUs for the case that it cannot have its own, the preferred one first. Empty if nothing
+    /// else identifies the row.
     pub derived: Vec<String>,
     /// The option columns of the file, also the empty ones.
     pub slots: Vec<Slot>,
@@ -186,13 +193,15 @@ pub(super) struct StockCells {
     pub quantity: Option<i64>,
     pub backorders: Option<bool>,
     pub is_tracked: Option<bool>,
-    /// Whether a new variant is untracked, although the row does not say so clearly enough to change a stored one.
+    /// Whether a new variant is untracked, although the row does not say so clearly enough to
+    /// change a stored one.
     pub starts_untracked: bool,
     /// Whether a variation has the stock of its parent.
     pub is_shared: Option<bool>,
 }
 
-/// The columns that describe the variant in the row of a variation, and the product in any other row.
+/// The columns that describe the variant in the row of a variation, and the product in any other
+/// row.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct VariationCells {
     pub description: Option<String>,
@@ -201,8 +210,8 @@ pub(super) struct VariationCells {
 }
 
 impl ShopProduct {
-    /// Plans the import of these rows into a catalog that has the given products, without a database. The plan's input has not been
-    /// [prepared](stanchion_catalog::prepare) yet.
+    /// Plans the import of these rows into a catalog that has the given products, without a
+    /// database. The plan's input has not been [prepared](stanchion_catalog::prepare) yet.
     pub fn plan_for(&self, products: &[Product]) -> Plan {
         let mut stored = Stored::default();
         for product in products {

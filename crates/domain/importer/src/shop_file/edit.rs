@@ -1,9 +1,11 @@
 //! Applies the cells of a file to the fields of a product and its variants.
 //!
-//! A later file often has only some columns, and must leave everything else as it is. That is simple where a column is one field, but some
-//! of our fields come from several. In Shopify, a product is active only if both `Status` and `Published` say so. A file with just
-//! `Status = active` must not publish a product that the first file hid with `Published = false`. The fields alone cannot tell that, so a
-//! note in the product's [`Origin`] remembers which column has made it a draft.
+//! A later file often has only some columns, and must leave everything else as it is. That is
+//! simple where a column is one field, but some of our fields come from several. In Shopify, a
+//! product is active only if both `Status` and `Published` say so. A file with just
+//! `Status = active` must not publish a product that the first file hid with `Published = false`.
+//! The fields alone cannot tell that, so a note in the product's [`Origin`] remembers which column
+//! has made it a draft.
 
 use std::collections::BTreeSet;
 
@@ -66,10 +68,12 @@ impl Categories {
             Self::All(all) => categories.clone_from(all),
             Self::Main { kind, standard } => {
                 let path = standard.clone().or(None);
-                // The type outranks the standard category, also one that an earlier file had and this one lacks.
+                // The type outranks the standard category, also one that an earlier file had and
+                // this one lacks.
                 let is_outranked = *kind == Cell::Unknown && !categories.is_empty();
-                // Shopify does not export its collections, so the further categories stay. The main one is replaced but never removed,
-                // because the next would take its place, and each further import would remove another one.
+                // Shopify does not export its collections, so the further categories stay. The main
+                // one is replaced but never removed, because the next would take its place, and
+                // each further import would remove another one.
                 if let Some(main) = kind
                     .clone()
                     .or(None)
@@ -112,12 +116,14 @@ impl AttributeCell {
 #[derive(Clone, Copy)]
 pub(super) struct Reading {
     pub is_new: bool,
-    /// Whether it is a variation whose parent is not in the file. An empty cell then means "as the parent", which is unknown.
+    /// Whether it is a variation whose parent is not in the file. An empty cell then means "as the
+    /// parent", which is unknown.
     pub lacks_parent: bool,
 }
 
 impl VariantRow {
-    /// Applies the cells that need no other variant. Returns the kind of a warning if shoppers will not pay what the row says.
+    /// Applies the cells that need no other variant. Returns the kind of a warning if shoppers will
+    /// not pay what the row says.
     pub(super) fn apply(
         &self,
         reading: Reading,
@@ -165,15 +171,18 @@ impl VariantRow {
     }
 }
 
-/// Notes that a product or a variant is off sale until a file has it again. [`withdrawn::renew`] fills in the version.
+/// Notes that a product or a variant is off sale until a file has it again. [`withdrawn::renew`]
+/// fills in the version.
 pub(crate) fn mark_withdrawn(origin: &mut Origin) {
     origin.remove(HIDDEN_BY);
     origin.insert(withdrawn::NOTE.to_owned(), "new".to_owned());
 }
 
-/// Tells whether any column hides a product or a variant. The note answers for the columns that the file lacks, and is updated.
+/// Tells whether any column hides a product or a variant. The note answers for the columns that the
+/// file lacks, and is updated.
 ///
-/// Without a note, the cause is the `main_column`. So what the merchant has hidden here stays hidden unless the file has that column.
+/// Without a note, the cause is the `main_column`. So what the merchant has hidden here stays
+/// hidden unless the file has that column.
 fn is_hidden(was_hidden: bool, vetoes: &Vetoes, main_column: &str, origin: &mut Origin) -> bool {
     let noted = origin.remove(HIDDEN_BY);
     let earlier = noted.as_deref().unwrap_or(main_column).split(' ');

@@ -89,7 +89,8 @@ fn damage(row: &Row, delimiter: u8) -> Option<&'static str> {
     }
 }
 
-/// Whether a file ends in the middle of an amount or a status, where `1` may have been `10`. A row `is_short` if all others have more cells.
+/// Whether a file ends in the middle of an amount or a status, where `1` may have been `10`. A row
+/// `is_short` if all others have more cells.
 fn is_cut_off(row: &Row, is_short: bool) -> bool {
     if row.has_line_break {
         return false;
@@ -113,7 +114,8 @@ impl Index {
     ) -> Result<Self, ShopFileError> {
         let mut index = Self::default();
         let mut seen = HashSet::new();
-        // Shopify omits empty cells at the end of a row, so only a last row that is shorter than all others points to damage.
+        // Shopify omits empty cells at the end of a row, so only a last row that is shorter than
+        // all others points to damage.
         let mut most_omitted = 0;
         let mut short_row: Option<Row> = None;
         let mut unmapped = BTreeSet::new();
@@ -135,7 +137,8 @@ impl Index {
                 continue;
             }
             let cells = row.cells.iter().take(width).collect::<Vec<_>>().join("\0");
-            // A row without a handle and a name continues the product above it, so it can equal a row of another product.
+            // A row without a handle and a name continues the product above it, so it can equal a
+            // row of another product.
             let continues = row.is_shopify() && !row.columns.is_list() && handle(&row).is_empty();
             if !continues && !seen.insert(hash(cells)) {
                 warnings.add(&row, "repeated_row", row.text("name"));

@@ -1,8 +1,8 @@
 //! The inventory export of Shopify, which has the quantities of a shop with several locations.
 //!
-//! It comes in three layouts. Two have a row for each variant and `Location`, with either `On hand`, or `On hand (current)` and
-//! `On hand (new)`. The third has a row for each variant, and a column with the available units of each location after the
-//! fixed ones.
+//! It comes in three layouts. Two have a row for each variant and `Location`, with either
+//! `On hand`, or `On hand (current)` and `On hand (new)`. The third has a row for each variant, and
+//! a column with the available units of each location after the fixed ones.
 
 use std::collections::{BTreeSet, HashMap};
 use std::io::{Read, Seek};
@@ -51,7 +51,8 @@ pub struct InventoryRow {
     options: Vec<(String, String)>,
 }
 
-/// The quantity that a row was exported with, and the merchant's edit. Both include committed and unavailable units.
+/// The quantity that a row was exported with, and the merchant's edit. Both include committed and
+/// unavailable units.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ExportedQuantity {
     /// `On hand (current)`; 0 for `not stocked`.
@@ -63,9 +64,11 @@ pub struct ExportedQuantity {
 /// The stock of a variant at one location. Shopify's `On hand` is the sum of the three numbers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct InventoryLevel {
-    /// The units that are not known to be committed or unavailable; negative if more were sold than there are.
+    /// The units that are not known to be committed or unavailable; negative if more were sold than
+    /// there are.
     pub units: i64,
-    /// Whether `units` comes from `On hand`, and so includes the kinds that are `None`. Otherwise it is the available quantity.
+    /// Whether `units` comes from `On hand`, and so includes the kinds that are `None`. Otherwise
+    /// it is the available quantity.
     pub is_on_hand: bool,
     /// Units that are sold and not shipped, if the file says so.
     pub committed: Option<i64>,
@@ -106,7 +109,8 @@ impl InventoryRow {
 
     /// Returns the SKUs of the variants that the row may describe.
     fn candidates(&self, variants: &[Choice]) -> Vec<String> {
-        // An option may have another name or place by now, so names only separate variants such as 1 × 2 m and 2 × 1 m.
+        // An option may have another name or place by now, so names only separate variants such as
+        // 1 × 2 m and 2 × 1 m.
         let own = sorted(self.options.iter().map(|(_, value)| value));
         let mut found: Vec<_> = variants
             .iter()
@@ -347,8 +351,9 @@ fn quantity(row: &Row, column: usize) -> Result<Option<i64>, BadLine> {
 
 /// Finds the SKU of the variant that each row describes.
 ///
-/// The handle and the options count first, because a SKU cell can be empty or shared, and the import of products has then derived another
-/// SKU. Outside of the handle's product, a SKU matches only together with the title, if the row has one.
+/// The handle and the options count first, because a SKU cell can be empty or shared, and the
+/// import of products has then derived another SKU. Outside of the handle's product, a SKU matches
+/// only together with the title, if the row has one.
 ///
 /// # Errors
 /// [`CatalogError::Store`].
@@ -380,12 +385,14 @@ pub async fn match_inventory(
     Ok(matches)
 }
 
-/// Returns the key of the product that was imported with a handle, whatever its slug is now. The prefix keeps it apart from slugs.
+/// Returns the key of the product that was imported with a handle, whatever its slug is now. The
+/// prefix keeps it apart from slugs.
 fn handle_key(handle: &str) -> String {
     format!("/{handle}")
 }
 
-/// Reads the variants of the products that the handles may stand for, by slug and by [`handle_key`].
+/// Reads the variants of the products that the handles may stand for, by slug and by
+/// [`handle_key`].
 async fn variants_by_slug(
     catalog: &Catalog,
     rows: &[InventoryRow],

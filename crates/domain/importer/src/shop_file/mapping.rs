@@ -1,7 +1,8 @@
 //! The user's word on what the columns of a file mean, and our proposals for it.
 //!
-//! A header such as `Net price` may be what shoppers pay or what the merchant pays. So a resemblance never decides how a column is read.
-//! It only makes a proposal, and keeps the import from ignoring the column.
+//! A header such as `Net price` may be what shoppers pay or what the merchant pays. So a
+//! resemblance never decides how a column is read. It only makes a proposal, and keeps the import
+//! from ignoring the column.
 
 use std::collections::HashSet;
 use std::str::FromStr;
@@ -43,7 +44,8 @@ pub struct MappedColumn {
 pub struct Column {
     /// Its header.
     pub header: String,
-    /// The field that the header resembles, or `ignore`. It has no effect until you map the column to it.
+    /// The field that the header resembles, or `ignore`. It has no effect until you map the column
+    /// to it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub proposal: Option<String>,
 }
@@ -72,7 +74,8 @@ fn shopify_market_field(field: &str) -> Option<String> {
 }
 
 impl Mapping {
-    /// Returns the stated field of each column, or the reason why the mapping does not fit these headers.
+    /// Returns the stated field of each column, or the reason why the mapping does not fit these
+    /// headers.
     pub(super) fn fields(&self, headers: &[String]) -> Result<Vec<Option<String>>, String> {
         if self.columns.len() > MAX_MAPPED {
             return Err(
@@ -122,7 +125,8 @@ fn resembled_field(header: &str) -> Option<&'static str> {
     Some(field)
 }
 
-/// Whether a header can only mean the price without a reduction, so that a column `Price` beside it has what shoppers pay.
+/// Whether a header can only mean the price without a reduction, so that a column `Price` beside it
+/// has what shoppers pay.
 pub(super) fn names_regular_price(header: &str) -> bool {
     meaning("regular", header).is_some()
 }
@@ -146,7 +150,8 @@ pub(super) fn resembled_amount(header: &str) -> Option<&'static str> {
         .filter(|field| matches!(*field, "cost" | "sale_price" | "regular_price" | "quantity"))
 }
 
-/// Whether a header such as `name:fr` or `price:us` names a language or a country. Its column must not replace the shop's own field.
+/// Whether a header such as `name:fr` or `price:us` names a language or a country. Its column must
+/// not replace the shop's own field.
 fn is_for_abroad(header: &str) -> bool {
     header
         .split_once(':')
@@ -154,7 +159,8 @@ fn is_for_abroad(header: &str) -> bool {
         .is_some_and(|tag| tag.language().len() == 2)
 }
 
-/// Proposes each field for at most one column that `is_open`. `known` has the fields that the columns have already.
+/// Proposes each field for at most one column that `is_open`. `known` has the fields that the
+/// columns have already.
 pub(super) fn propose(
     headers: &[String],
     known: &[Option<String>],

@@ -1,7 +1,7 @@
 //! The columns that Shopify has for each market, such as `Price / Sweden`.
 //!
-//! A header has the market's name in Shopify, which tells neither its key here nor its currency. So these columns are read only if the user
-//! maps them, as in `Price / Sweden=price:se`.
+//! A header has the market's name in Shopify, which tells neither its key here nor its currency. So
+//! these columns are read only if the user maps them, as in `Price / Sweden=price:se`.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -81,7 +81,8 @@ impl Row {
         columns.any(|((field, _), at)| *field == MarketField::Price && !self.cell(*at).is_empty())
     }
 
-    /// Lists the headers of the unmapped market columns that would change something. Most exports include every product in every market.
+    /// Lists the headers of the unmapped market columns that would change something. Most exports
+    /// include every product in every market.
     pub(super) fn unmapped_markets(&self) -> impl Iterator<Item = &String> {
         let columns = self.columns.unmapped_markets.iter();
         columns
@@ -103,7 +104,8 @@ pub(super) struct MarketPrices {
 }
 
 impl MarketPrices {
-    /// Applies the cells like those for the shop. Returns the kind of a warning if shoppers will not pay what the row says.
+    /// Applies the cells like those for the shop. Returns the kind of a warning if shoppers will
+    /// not pay what the row says.
     pub(super) fn apply(&self, entry: &mut MarketEntry, now: Timestamp) -> Option<&'static str> {
         if self.price.is_none() {
             let no_sale = SaleCells {
@@ -163,7 +165,8 @@ impl Mapper {
         found
     }
 
-    /// Reads from a product's first row whether it is for sale in each market. An empty cell does not say.
+    /// Reads from a product's first row whether it is for sale in each market. An empty cell does
+    /// not say.
     pub(super) fn included(&self, head: &Row) -> Vec<(String, bool)> {
         let keys = self.markets.iter().map(|market| &market.key);
         keys.filter_map(|key| {

@@ -1,12 +1,14 @@
 //! Decides which stored product and which of its variants the rows of a shop file describe.
 //!
-//! A merchant imports an export, edits the old shop, and imports the next one. SKUs alone cannot tell what is what: they are often missing,
-//! and duplicating a product in Shopify copies them. If a row for "Linen shirt, M" carries the SKU of the stored "Cotton shirt, M",
-//! trusting the SKU would overwrite the cotton shirt and hand its stock to another product.
+//! A merchant imports an export, edits the old shop, and imports the next one. SKUs alone cannot
+//! tell what is what: they are often missing, and duplicating a product in Shopify copies them. If
+//! a row for "Linen shirt, M" carries the SKU of the stored "Cotton shirt, M", trusting the SKU
+//! would overwrite the cotton shirt and hand its stock to another product.
 //!
-//! So the product is found first, by its handle in Shopify and by its ID or its SKUs in WooCommerce, and rows are then paired only with
-//! that product's variants. A SKU stays with its current owner. A row that could be several variants is rejected, because a wrong guess
-//! would go unnoticed.
+//! So the product is found first, by its handle in Shopify and by its ID or its SKUs in
+//! WooCommerce, and rows are then paired only with that product's variants. A SKU stays with its
+//! current owner. A row that could be several variants is rejected, because a wrong guess would go
+//! unnoticed.
 
 use std::collections::HashSet;
 
@@ -17,9 +19,11 @@ use super::draft::{Claim, ProductRows, Shape, Slot, VariantRow};
 use crate::plan::{Plan, Stored};
 use crate::{BadLine, Reason};
 
-/// Note with the handle under which a product was created. It still finds the product after the merchant has changed the slug.
+/// Note with the handle under which a product was created. It still finds the product after the
+/// merchant has changed the slug.
 pub(super) const HANDLE: &str = "shopify_handle";
-/// Note with the ID of a product or a variant in WooCommerce, which tells namesakes apart and outlasts a change of the SKU.
+/// Note with the ID of a product or a variant in WooCommerce, which tells namesakes apart and
+/// outlasts a change of the SKU.
 pub(super) const WOOCOMMERCE_ID: &str = "woocommerce_id";
 /// Note with the SKU cell of a variant that has a derived SKU.
 pub(super) const ORIGINAL_SKU: &str = "sku";
@@ -96,7 +100,8 @@ impl ProductRows {
         self.source_id.is_some() && product.fields.origin.get(note) == self.source_id.as_ref()
     }
 
-    /// Finds the product that has a row's variant. A SKU has passed to another product if both the ID and the name differ.
+    /// Finds the product that has a row's variant. A SKU has passed to another product if both the
+    /// ID and the name differ.
     fn woocommerce_owner<'a>(&self, row: &VariantRow, stored: &'a Stored) -> Option<&'a Product> {
         if let Some(product) = row.derived.iter().find_map(|sku| stored.with_sku(sku)) {
             return Some(product);
@@ -113,9 +118,11 @@ impl ProductRows {
         (is_certain || self.name.as_ref() == Some(&product.fields.name)).then_some(product)
     }
 
-    /// Pairs the rows with the stored variants, and chooses their SKUs. Adds the rows for which that fails to the plan.
+    /// Pairs the rows with the stored variants, and chooses their SKUs. Adds the rows for which
+    /// that fails to the plan.
     ///
-    /// The rows `have_all_options` if other values than the stored ones mean a change or another variant, and not a missing column.
+    /// The rows `have_all_options` if other values than the stored ones mean a change or another
+    /// variant, and not a missing column.
     pub(super) fn match_rows(
         &self,
         variants: &[Variant],
@@ -194,11 +201,13 @@ impl ProductRows {
 }
 
 impl VariantRow {
-    /// Whether the columns can describe all options of a product that has these now, so that they may replace them.
+    /// Whether the columns can describe all options of a product that has these now, so that they
+    /// may replace them.
     pub(super) fn covers(&self, options: &[ProductOption]) -> bool {
         let has_column = |(option, number): (&ProductOption, usize)| {
             self.slots.iter().any(|slot| {
-                // A name without a value is another attribute, for which a variation accepts any value.
+                // A name without a value is another attribute, for which a variation accepts any
+                // value.
                 let replaces = slot.is_named && slot.name.is_empty() == slot.value.is_empty();
                 slot.name == option.name || (slot.number == number && replaces)
             })
@@ -208,7 +217,8 @@ impl VariantRow {
         options.iter().zip(1..).all(has_column) && self.filled_slots().all(has_name)
     }
 
-    /// Whether the row can be the variant with these options, although the file lacks some of their columns.
+    /// Whether the row can be the variant with these options, although the file lacks some of their
+    /// columns.
     fn may_have(&self, options: &OptionValues) -> bool {
         self.filled_slots()
             .all(|slot| match options.get(&slot.name) {
@@ -270,7 +280,8 @@ impl<'v> Pairs<'_, 'v> {
         }
     }
 
-    /// Pairs a row with a variant only if it fits no other variant, and no other row is left with that one.
+    /// Pairs a row with a variant only if it fits no other variant, and no other row is left with
+    /// that one.
     fn pair_unambiguous(&mut self, fits: impl Fn(&VariantRow, &VariantFields) -> bool) {
         let mut candidates = vec![Vec::new(); self.variants.len()];
         for row in self.open() {
@@ -295,7 +306,8 @@ impl<'v> Pairs<'_, 'v> {
             |stored: &VariantFields| variants.len() == 1 || !stored.options.is_empty();
         self.pair_first(|row, stored| row.names(stored) && row.options == stored.options);
 
-        // A variant whose SKU has left the file is known by its options. Its new SKU may be that of another variant, which is next.
+        // A variant whose SKU has left the file is known by its options. Its new SKU may be that of
+        // another variant, which is next.
         let is_gone = |pairs: &Self, at: usize| {
             let mut open = pairs.rows.iter().filter(|(_, found)| found.is_none());
             open.all(|(row, _)| row.sku != variants[at].fields.sku)

@@ -11,11 +11,12 @@ pub fn write_plain_row(texts: &[&str]) -> Vec<u8> {
     line(texts.iter().map(|text| cells::protect((*text).to_owned())))
 }
 
-/// Passes the number of each row to `visit`, with its cells in the named columns. Other columns are ignored.
+/// Passes the number of each row to `visit`, with its cells in the named columns. Other columns are
+/// ignored.
 ///
 /// # Errors
-/// Those of `visit`, and [`ShopFileError::Invalid`] if the file is damaged. It must be Unicode, because the legacy encoding in which a
-/// spreadsheet saves Polish or Greek cannot be guessed.
+/// Those of `visit`, and [`ShopFileError::Invalid`] if the file is damaged. It must be Unicode,
+/// because the legacy encoding in which a spreadsheet saves Polish or Greek cannot be guessed.
 pub fn read_plain_rows<const N: usize>(
     file: impl Read + Seek,
     names: [&str; N],

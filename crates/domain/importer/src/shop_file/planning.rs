@@ -81,7 +81,8 @@ impl ProductRows {
         })
     }
 
-    /// Returns the fields that a new product starts from, or the reason why these rows cannot create one.
+    /// Returns the fields that a new product starts from, or the reason why these rows cannot
+    /// create one.
     fn new_fields(&self, stored: &Stored) -> Result<ProductFields, &'static str> {
         match self.shape {
             Shape::List if self.is_shopify => return Err(NEEDS_HANDLE),
@@ -113,7 +114,8 @@ impl ProductRows {
         Ok(fields)
     }
 
-    /// Finds a product that these rows may describe under a new handle: it has their title, and a SKU that no other row has.
+    /// Finds a product that these rows may describe under a new handle: it has their title, and a
+    /// SKU that no other row has.
     fn twin<'a>(&self, stored: &'a Stored) -> Option<&'a Product> {
         let rows = self.variants.iter();
         rows.filter(|row| self.is_shopify && row.claim == Claim::Sole)
@@ -191,7 +193,8 @@ impl<'a> Planner<'a> {
         if self.current.is_none()
             && let Some(twin) = rows.twin(self.stored)
         {
-            // Both would sell the same units. No column can lift this cause, so only the merchant can publish the product.
+            // Both would sell the same units. No column can lift this cause, so only the merchant
+            // can publish the product.
             let fields = &mut self.input.fields;
             fields.status = Status::Draft;
             set_note(&mut fields.origin, HIDDEN_BY, Some(NEW_HANDLE.to_owned()));
@@ -241,7 +244,8 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Applies the rows to the variants. Returns the accepted ones with their indexes in the input, and whether each variant has one.
+    /// Applies the rows to the variants. Returns the accepted ones with their indexes in the input,
+    /// and whether each variant has one.
     fn plan_variants(&mut self) -> Result<(Vec<Matched<'a>>, bool), &'static str> {
         let rows = self.rows;
         let mut variants = self.current.map_or(&[][..], |product| &product.variants);
@@ -252,7 +256,8 @@ impl<'a> Planner<'a> {
         }
         let mut options = &self.input.fields.options[..];
         if rows.is_shopify && rows.variants.len() >= variants.len() {
-            // Variants can disagree on the names. A file that has them all needs only as many columns as one variant has options.
+            // Variants can disagree on the names. A file that has them all needs only as many
+            // columns as one variant has options.
             let counts = variants.iter().map(|variant| variant.fields.options.len());
             options = options.get(..counts.max().unwrap_or(0)).unwrap_or(options);
         }
@@ -300,9 +305,11 @@ impl<'a> Planner<'a> {
         Ok((matched, is_whole))
     }
 
-    /// Renames options on all variants, also on those without a row, because in Shopify the names belong to the product.
+    /// Renames options on all variants, also on those without a row, because in Shopify the names
+    /// belong to the product.
     ///
-    /// A new name replaces one that the row lacks: that of the option with the row's value, or else of the one in the same place.
+    /// A new name replaces one that the row lacks: that of the option with the row's value, or else
+    /// of the one in the same place.
     fn rename_options(&mut self, row: &VariantRow, have_all_options: bool) {
         let options = &mut self.input.fields.options;
         for slot in row.filled_slots().filter(|slot| slot.is_named) {
@@ -425,16 +432,19 @@ impl<'a> Planner<'a> {
         at
     }
 
-    /// Plans the stock that variations share, and returns one unit of it if the product has such stock.
+    /// Plans the stock that variations share, and returns one unit of it if the product has such
+    /// stock.
     ///
-    /// If a hoodie has 2 units for the sizes S, M and L, any size can be sold until both are gone. So the quantity goes to a disabled
-    /// variant, the *pool*, and each variation becomes a bundle of one unit of it.
+    /// If a hoodie has 2 units for the sizes S, M and L, any size can be sold until both are gone.
+    /// So the quantity goes to a disabled variant, the *pool*, and each variation becomes a bundle
+    /// of one unit of it.
     fn plan_pool(
         &mut self,
         matched: &[Matched<'_>],
         skus: &mut Skus<'_>,
     ) -> Result<Option<Component>, &'static str> {
-        // An export has no notes, so a product that was restored from one has a pool without its mark.
+        // An export has no notes, so a product that was restored from one has a pool without its
+        // mark.
         let pool_skus = self.rows.pool.as_ref().map_or(&[][..], |pool| &pool.skus);
         for (at, VariantInput { fields, .. }) in self.input.variants.iter_mut().enumerate() {
             if !fields.enabled
@@ -480,8 +490,8 @@ impl<'a> Planner<'a> {
         Ok(Some(unit(sku)))
     }
 
-    /// Applies the product's attributes. A parent in WooCommerce also lists all values of each option, and these describe only the
-    /// variations that accept any of them.
+    /// Applies the product's attributes. A parent in WooCommerce also lists all values of each
+    /// option, and these describe only the variations that accept any of them.
     fn apply_attributes(&mut self, cells: &ProductCells, matched: &[Matched<'_>]) {
         let ProductInput {
             fields, variants, ..
@@ -510,7 +520,8 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Lists the product's images, and then those that only its variants have. Without any, the stored images stay.
+    /// Lists the product's images, and then those that only its variants have. Without any, the
+    /// stored images stay.
     fn gallery(&self, matched: &[Matched<'_>], is_whole: bool) -> Option<Gallery> {
         let rows = self.rows;
         let mut images = rows.images.clone();
@@ -527,7 +538,8 @@ impl<'a> Planner<'a> {
                 }
             }
         }
-        // Shopify spreads the images over the rows of the variants, so a file with only some of these has only some images.
+        // Shopify spreads the images over the rows of the variants, so a file with only some of
+        // these has only some images.
         let has_gallery = rows.image_columns.has_gallery
             && rows.cells.is_some()
             && (is_whole || !rows.is_shopify);
@@ -544,7 +556,8 @@ impl<'a> Planner<'a> {
     }
 }
 
-/// Lists the options in the order of their columns. Their values follow from the order of the variants.
+/// Lists the options in the order of their columns. Their values follow from the order of the
+/// variants.
 fn option_order(matched: &[Matched<'_>]) -> Vec<ProductOption> {
     let mut slots: Vec<_> = matched
         .iter()

@@ -1,8 +1,10 @@
 //! Turns the price cells of a row into a regular price and a sale.
 //!
-//! Many files cannot express the dates of a sale. If a merchant schedules a sale here and then imports yesterday's Shopify export again, the
-//! file knows nothing of that sale, and must not cancel it. A sale with dates is therefore changed only by a file that has date columns.
-//! The exception is a Shopify price list without compare-at prices, which says what shoppers pay now, and so reaches a running sale.
+//! Many files cannot express the dates of a sale. If a merchant schedules a sale here and then
+//! imports yesterday's Shopify export again, the file knows nothing of that sale, and must not
+//! cancel it. A sale with dates is therefore changed only by a file that has date columns. The
+//! exception is a Shopify price list without compare-at prices, which says what shoppers pay now,
+//! and so reaches a running sale.
 
 use stanchion_catalog::{Sale, VariantFields};
 use stanchion_kernel::Timestamp;
@@ -94,7 +96,8 @@ impl SaleCells {
         })
     }
 
-    /// Whether the stored sale stays, although the row names another price for today or another end.
+    /// Whether the stored sale stays, although the row names another price for today or another
+    /// end.
     pub(super) fn is_overruled(&self, stored: Option<Sale>, now: Timestamp) -> bool {
         stored.is_some_and(|sale| {
             let today = is_running(&sale, now).then_some(sale.price);
@@ -157,7 +160,8 @@ impl Prices {
             };
             is_overruled = cells.is_overruled(stored.sale, now);
             pricing.sale = cells.apply(stored.sale, now);
-            // Without a price in the row, `paid` may be that of a sale which stays, and must not become permanent.
+            // Without a price in the row, `paid` may be that of a sale which stays, and must not
+            // become permanent.
             if self.price.is_some() || !is_overruled {
                 pricing.regular = crossed_out.unwrap_or(paid);
             }

@@ -45,7 +45,8 @@ fn second_slug(slug: &str, id: &str) -> String {
     format!("{}-{:06x}", clip(slug, 180), hash(id) >> 40)
 }
 
-/// Lists the slugs that a handle of Shopify can have got from [`Mapper::slugs`], the most specific one first.
+/// Lists the slugs that a handle of Shopify can have got from [`Mapper::slugs`], the most specific
+/// one first.
 pub(super) fn possible_slugs(handle: &str) -> Vec<String> {
     let stem = stem(handle);
     match handle {
@@ -71,7 +72,8 @@ pub(super) fn option_name(text: &str) -> String {
     clip(&one_line(&text.replace(':', " ")), MAX_ATTRIBUTE_NAME).to_owned()
 }
 
-/// Makes a valid name for an attribute. It is lowercase, so that `Color` and `color` become one facet.
+/// Makes a valid name for an attribute. It is lowercase, so that `Color` and `color` become one
+/// facet.
 pub(super) fn attribute_name(text: &str) -> String {
     option_name(&text.to_lowercase())
 }
@@ -200,7 +202,8 @@ impl Mapper {
             .collect()
     }
 
-    /// Lists the slugs that a product can have. No other product of the file starts with the same one.
+    /// Lists the slugs that a product can have. No other product of the file starts with the same
+    /// one.
     pub(super) fn slugs(&mut self, head: &Row) -> Vec<String> {
         let handle = handle(head);
         if head.is_shopify() && is_slug(&handle) && self.used_slugs.insert(hash(&handle)) {
@@ -391,7 +394,8 @@ impl Mapper {
         }
     }
 
-    /// Adds an attribute, and leaves room for `product_category`. An empty cell does not replace a value of the same row.
+    /// Adds an attribute, and leaves room for `product_category`. An empty cell does not replace a
+    /// value of the same row.
     fn put(
         &mut self,
         row: &Row,

@@ -23,8 +23,9 @@ const NO_ROOM: &str =
 
 /// Iterator over the products of a file. It blocks, and it ends after an error.
 ///
-/// It holds an index with a fixed size for each row, of which a file has at most 2,000,000, one product, and a few rows of at most 16 MiB.
-/// Only a file in UTF-16, of at most 64 MiB, is held as a whole.
+/// It holds an index with a fixed size for each row, of which a file has at most 2,000,000, one
+/// product, and a few rows of at most 16 MiB. Only a file in UTF-16, of at most 64 MiB, is held as
+/// a whole.
 pub struct Reader<R> {
     table: Table<R>,
     mapper: Mapper,
@@ -33,7 +34,8 @@ pub struct Reader<R> {
 }
 
 impl<R: Read + Seek> Reader<R> {
-    /// Reads all files once from their start, so an unreadable file fails before its first product. The input needs no buffer.
+    /// Reads all files once from their start, so an unreadable file fails before its first product.
+    /// The input needs no buffer.
     pub fn open(
         files: Vec<R>,
         mapping: &Mapping,
@@ -102,7 +104,8 @@ impl<R: Read + Seek> Reader<R> {
         self.table.columns.has_products()
     }
 
-    /// Looks up the markets that columns are mapped to. These columns cannot be read without their currencies.
+    /// Looks up the markets that columns are mapped to. These columns cannot be read without their
+    /// currencies.
     pub(crate) fn find_markets(&mut self, markets: &Markets) -> Result<(), ImportFailure> {
         let mapped = self.table.columns.markets.keys();
         let keys = mapped.map(|(_, key)| key.as_str()).collect();
@@ -168,7 +171,8 @@ impl<R: Read + Seek> Reader<R> {
         }))
     }
 
-    /// Reads everything but the variants. `head_entry` is the product's own row, or else its first one.
+    /// Reads everything but the variants. `head_entry` is the product's own row, or else its first
+    /// one.
     fn read_head(
         &mut self,
         head_entry: Entry,
@@ -298,7 +302,8 @@ impl<R: Read + Seek> Reader<R> {
     }
 }
 
-/// Tells what the rows of a product are. Its `first` row `is_head` if it has the fields of the product.
+/// Tells what the rows of a product are. Its `first` row `is_head` if it has the fields of the
+/// product.
 fn shape(first: &Row, is_head: bool, has_variants: bool) -> Shape {
     if first.columns.is_list() {
         Shape::List

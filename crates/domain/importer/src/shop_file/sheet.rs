@@ -1,10 +1,12 @@
 //! Our own CSV, with one row for each variant, for editing in a spreadsheet.
 //!
-//! A cell has no type, so `42` could be a number or a text, and a spreadsheet writes `19.90` back as `19.9`. An import therefore compares
-//! each cell with the one that an export would write, and changes only the fields whose cells differ.
+//! A cell has no type, so `42` could be a number or a text, and a spreadsheet writes `19.90` back
+//! as `19.9`. An import therefore compares each cell with the one that an export would write, and
+//! changes only the fields whose cells differ.
 //!
-//! Each row repeats the cells of its product. The merchant may change one of them, sort the rows, and delete the column `slug`. So the
-//! import first asks the catalog which rows belong together, and then plans each product from all its rows.
+//! Each row repeats the cells of its product. The merchant may change one of them, sort the rows,
+//! and delete the column `slug`. So the import first asks the catalog which rows belong together,
+//! and then plans each product from all its rows.
 
 pub(super) mod cells;
 mod columns;
@@ -95,7 +97,8 @@ pub struct Sheet<R> {
     table: Table<R>,
     /// The usual spelling of each header; empty if it is not one of ours.
     columns: Arc<[String]>,
-    /// The first `exported_at` in the file. It also applies to rows without one, which the merchant has added.
+    /// The first `exported_at` in the file. It also applies to rows without one, which the merchant
+    /// has added.
     exported_at: Option<Timestamp>,
 }
 
@@ -123,13 +126,15 @@ impl<R: Read + Seek> Sheet<R> {
                 let reason = "the file has `price` beside `regular_price` and `sale_price`, which decide what shoppers pay: map `price` to `ignore`, and choose the format `stanchion`";
                 return Err(table.columns.refusal(reason.to_owned()));
             }
-            // A column such as `New price` is meant to replace `price`, and not to be crossed out beside it.
+            // A column such as `New price` is meant to replace `price`, and not to be crossed out
+            // beside it.
             if table.columns.certain_regular_price().is_none() {
                 let reason = "the columns `price` and `regular_price` both set the regular price: map `price` to `sale_price` if it has reduced prices, or else to `ignore`";
                 return Err(table.columns.refusal(reason.to_owned()));
             }
         }
-        // The export starts with a byte order mark, which becomes letters in front of the first header if it is read in another encoding.
+        // The export starts with a byte order mark, which becomes letters in front of the first
+        // header if it is read in another encoding.
         let first = table.columns.headers.first().map_or("", String::as_str);
         if table.columns.stated.first() == Some(&None)
             && column(first.trim_start_matches(|c: char| !c.is_ascii() || c == '?')).is_some()
@@ -185,7 +190,8 @@ impl<R: Read + Seek> Sheet<R> {
             let keep = |column: &String| Some(column.clone()).filter(is_used).unwrap_or_default();
             self.columns = self.columns.iter().map(keep).collect();
         }
-        // Ignoring these columns would save yen as the shop's euros, or French names as the originals.
+        // Ignoring these columns would save yen as the shop's euros, or French names as the
+        // originals.
         if self.has_unread_column("market")
             && !catalog
                 .markets()

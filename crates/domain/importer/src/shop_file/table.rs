@@ -1,4 +1,5 @@
-//! Rows of CSV files in any usual encoding and with any usual delimiter. Several files form one table.
+//! Rows of CSV files in any usual encoding and with any usual delimiter. Several files form one
+//! table.
 
 use std::collections::{BTreeSet, HashSet};
 use std::io::{self, Cursor, Read, Seek, SeekFrom};
@@ -14,11 +15,13 @@ use super::{DETECT_BYTES, Format, Mapping, Report, ShopFileError, Warnings};
 
 /// Largest number of rows of all files.
 const MAX_ROWS: u32 = 2_000_000;
-/// Largest number of columns of a file whose header differs from the first file's, and so needs memory of its own.
+/// Largest number of columns of a file whose header differs from the first file's, and so needs
+/// memory of its own.
 const MAX_OWN_COLUMNS: usize = 2_000;
 /// Largest size of a row. Descriptions can contain whole images.
 const MAX_ROW_BYTES: usize = 16 << 20;
-/// Largest number of delimiters in a row. The parser needs eight bytes for each cell, even an empty one.
+/// Largest number of delimiters in a row. The parser needs eight bytes for each cell, even an empty
+/// one.
 const MAX_DELIMITERS: usize = 1_000_000;
 /// Largest size of all files in UTF-16, which are converted in memory.
 const MAX_UTF16_BYTES: u64 = 64 << 20;
@@ -52,7 +55,8 @@ fn utf16(bytes: &[u8]) -> Option<Vec<u8>> {
     Some(encoding.decode(bytes).0.into_owned().into_bytes())
 }
 
-/// Finds the header, which can follow Excel's `sep=;` or the name of a table. Returns `None` if the input is not CSV.
+/// Finds the header, which can follow Excel's `sep=;` or the name of a table. Returns `None` if the
+/// input is not CSV.
 pub(super) fn header(
     start: &[u8],
     mapping: Option<&Mapping>,
@@ -99,7 +103,8 @@ pub(super) fn header(
     }
 }
 
-/// How far a file has been read. A line break is added to it, so only a row with an open quote reaches the end.
+/// How far a file has been read. A line break is added to it, so only a row with an open quote
+/// reaches the end.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Progress {
     Content,
@@ -107,7 +112,8 @@ enum Progress {
     End,
 }
 
-/// Input in an encoding that extends ASCII. It fails if a row is too long, because the parser has no limit.
+/// Input in an encoding that extends ASCII. It fails if a row is too long, because the parser has
+/// no limit.
 struct Source<R> {
     file: R,
     converted: Option<Cursor<Vec<u8>>>,
@@ -246,7 +252,8 @@ impl<R: Read + Seek> Part<R> {
         }
     }
 
-    /// Refuses to drop a price or a quantity. Every reader passes all rows once before it imports the first.
+    /// Refuses to drop a price or a quantity. Every reader passes all rows once before it imports
+    /// the first.
     fn check_amounts(&self) -> Result<(), ShopFileError> {
         if self.undecided.is_empty() {
             return Ok(());
@@ -465,7 +472,8 @@ pub(super) struct Row {
 }
 
 impl Row {
-    /// Whether the lines of a cell fit the columns, as they do when two stray quotes have enclosed the rows between them.
+    /// Whether the lines of a cell fit the columns, as they do when two stray quotes have enclosed
+    /// the rows between them.
     fn has_joined_rows(&self, delimiter: u8) -> bool {
         let last_column = self.columns.headers.len() - 1;
         let delimiters = |line: &str| line.matches(char::from(delimiter)).count();
@@ -517,7 +525,8 @@ impl Row {
         })
     }
 
-    /// Lists the numbers in the headers of [`Row::options`], and whether each has a column for its name.
+    /// Lists the numbers in the headers of [`Row::options`], and whether each has a column for its
+    /// name.
     pub(super) fn option_numbers(&self) -> impl Iterator<Item = (usize, bool)> {
         let fields = &self.columns.fields;
         let values = fields.range(("option_value", 0)..=("option_value", u32::MAX));

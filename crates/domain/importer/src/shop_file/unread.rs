@@ -1,8 +1,9 @@
 //! Decides which of the columns that an import does not read may be left out.
 //!
-//! A list exists for its numbers, and no dictionary knows all their headers, so any unread number needs the user's decision. A full export
-//! has dozens of numbers that we have no use for, such as dimensions and the prices of other markets. There, a column matters only if it
-//! may stand in for one that the export lacks.
+//! A list exists for its numbers, and no dictionary knows all their headers, so any unread number
+//! needs the user's decision. A full export has dozens of numbers that we have no use for, such as
+//! dimensions and the prices of other markets. There, a column matters only if it may stand in for
+//! one that the export lacks.
 
 use stanchion_catalog::currency;
 
@@ -13,7 +14,8 @@ use super::values::number;
 
 /// The lengths of the usual barcodes, which are not amounts.
 const BARCODE_DIGITS: std::ops::RangeInclusive<usize> = 11..=14;
-/// Words for a number of units. Measures, such as `kg` or `cm`, usually describe the product instead of its stock.
+/// Words for a number of units. Measures, such as `kg` or `cm`, usually describe the product
+/// instead of its stock.
 const UNIT_WORDS: [&str; 11] = [
     "pc", "pcs", "piece", "pieces", "unit", "units", "ea", "each", "stk", "stück", "pièces",
 ];
@@ -85,7 +87,8 @@ fn counts_units(cell: &str) -> bool {
         && number(count, ".,").is_some()
 }
 
-/// Whether an inventory export has units in a column. Without `Location`, each column is a location, which can have any name.
+/// Whether an inventory export has units in a column. Without `Location`, each column is a
+/// location, which can have any name.
 fn is_inventory_level(columns: &Columns, header: &str) -> bool {
     let header = letters(header);
     let mut states = ["onhand", "available", "unavailable"].iter();

@@ -9,7 +9,8 @@ use super::columns::meaning;
 /// The number 1 in the results of [`number`].
 pub(super) const ONE: i128 = 1_000_000;
 
-/// Returns the last `.` or `,` of a number, unless it repeats, and whether it could also separate thousands, as in `1,299`.
+/// Returns the last `.` or `,` of a number, unless it repeats, and whether it could also separate
+/// thousands, as in `1,299`.
 pub(super) fn last_mark(text: &str) -> Option<(char, bool)> {
     let text = text.trim_matches(|c: char| !c.is_ascii_digit());
     let (before, after) = text.split_at(text.rfind(['.', ','])?);
@@ -21,7 +22,8 @@ pub(super) fn last_mark(text: &str) -> Option<(char, bool)> {
     Some((mark, is_group))
 }
 
-/// Parses a decimal number into millionths, ignoring a currency sign. In a case such as `1,299`, only `marks` are decimal marks.
+/// Parses a decimal number into millionths, ignoring a currency sign. In a case such as `1,299`,
+/// only `marks` are decimal marks.
 pub(super) fn number(text: &str, marks: &str) -> Option<i128> {
     let (prefix, digits) = text.split_at(text.find(|c: char| c.is_ascii_digit())?);
     let digits = digits.trim_end_matches(|c: char| !c.is_ascii_digit());
@@ -70,7 +72,8 @@ pub(super) fn one_line(text: &str) -> String {
     join(words.filter(|word| !word.is_empty()), " ")
 }
 
-/// Joins parts without collecting them. A cell can have millions, and a list of them would be many times larger than the text.
+/// Joins parts without collecting them. A cell can have millions, and a list of them would be many
+/// times larger than the text.
 pub(super) fn join(parts: impl Iterator<Item = impl AsRef<str>>, separator: &str) -> String {
     let mut text = String::new();
     for (place, part) in parts.enumerate() {
@@ -87,7 +90,8 @@ pub(super) fn list(text: &str) -> Vec<String> {
     items.filter(|item| !item.is_empty()).collect()
 }
 
-/// Converts a cell with HTML to its text, and to sanitized HTML if it has a tag. `is_wordpress` keeps line breaks and removes shortcodes.
+/// Converts a cell with HTML to its text, and to sanitized HTML if it has a tag. `is_wordpress`
+/// keeps line breaks and removes shortcodes.
 pub(super) fn description(cell: &str, is_wordpress: bool) -> (String, Option<String>) {
     let cell = if is_wordpress {
         without_shortcodes(cell)
@@ -111,7 +115,8 @@ pub(super) fn description(cell: &str, is_wordpress: bool) -> (String, Option<Str
     (text, formatted.map(without_empty_lines))
 }
 
-/// Lists the kinds of warnings for the content that [`description`] removes, or whose meaning it changes.
+/// Lists the kinds of warnings for the content that [`description`] removes, or whose meaning it
+/// changes.
 pub(super) fn losses(cell: &str) -> impl Iterator<Item = &'static str> + use<> {
     const MEDIA: &str =
         "<iframe <video <audio <embed <object <form [video [audio [embed [gallery [vc_video";
@@ -143,7 +148,8 @@ pub(super) fn losses(cell: &str) -> impl Iterator<Item = &'static str> + use<> {
     kinds.into_iter().flatten()
 }
 
-/// Whether an SEO text has a variable of a WordPress plugin, such as `%%title%%`, `%sep%` or `#post_title`.
+/// Whether an SEO text has a variable of a WordPress plugin, such as `%%title%%`, `%sep%` or
+/// `#post_title`.
 pub(super) fn has_placeholder(text: &str) -> bool {
     let is_name =
         |name: &str| !name.is_empty() && name.chars().all(|c| c.is_ascii_lowercase() || c == '_');
@@ -155,7 +161,8 @@ pub(super) fn has_placeholder(text: &str) -> bool {
     enclosed.any(is_name) || tagged.any(|name| is_name(name) && name.contains('_'))
 }
 
-/// Marks up the paragraphs and line breaks between the blocks of a text, as WordPress does when it shows it.
+/// Marks up the paragraphs and line breaks between the blocks of a text, as WordPress does when it
+/// shows it.
 pub(super) fn paragraphs(text: &str) -> String {
     let text = text.replace('\r', "");
     let blocks = text
@@ -172,7 +179,8 @@ pub(super) fn paragraphs(text: &str) -> String {
     join(marked, "\n")
 }
 
-/// Removes `[vc_row]`, `[gallery ids="1"]` and `[b]…[/b]`, but keeps text such as `[2 pack]` and `[new]`.
+/// Removes `[vc_row]`, `[gallery ids="1"]` and `[b]…[/b]`, but keeps text such as `[2 pack]` and
+/// `[new]`.
 fn without_shortcodes(text: &str) -> String {
     let ends = text
         .split("[/")

@@ -19,11 +19,13 @@ use super::table::Row;
 use super::values::{ONE, clip, last_mark, number, one_line, round};
 use crate::{BACKORDER_LIMIT, BadLine};
 
-/// Largest quantity that the stock accepts. A larger one would cost the variant, which is created together with its stock.
+/// Largest quantity that the stock accepts. A larger one would cost the variant, which is created
+/// together with its stock.
 const MAX_QUANTITY: i64 = 1_000_000_000_000;
 /// Number of option columns after which the empty ones are not recorded.
 const MAX_SLOTS: usize = 32;
-/// The last minute of a day. A sale that ends in it lasts until midnight, because WooCommerce writes `23:59:59` for a whole day.
+/// The last minute of a day. A sale that ends in it lasts until midnight, because WooCommerce
+/// writes `23:59:59` for a whole day.
 const LAST_MINUTE: &str = "23:59";
 
 /// What the variants of a product need to know about it and about each other.
@@ -45,14 +47,16 @@ pub(super) fn source_id(row: &Row) -> Option<String> {
     Some(one_line(clip(row.text("id"), MAX_SKU))).filter(|id| !id.is_empty())
 }
 
-/// Splits a cell such as `2030-03-16 18:00:00+02:00` into its day, its time and its offset from UTC. Missing parts are empty.
+/// Splits a cell such as `2030-03-16 18:00:00+02:00` into its day, its time and its offset from
+/// UTC. Missing parts are empty.
 fn date_parts(text: &str) -> (&str, &str, &str) {
     let (day, rest) = text.split_once([' ', 'T']).unwrap_or((text, ""));
     let (time, offset) = rest.split_at(rest.find(['Z', '+', '-']).unwrap_or(rest.len()));
     (day, time.trim(), offset)
 }
 
-/// Reads the start or the end of a sale; `None` if it is invalid. A day without a time counts as a whole, and the default offset is UTC.
+/// Reads the start or the end of a sale; `None` if it is invalid. A day without a time counts as a
+/// whole, and the default offset is UTC.
 fn sale_date(text: Option<&str>, is_end: bool) -> Option<Cell<Timestamp>> {
     let Some(text) = text.filter(|text| !text.is_empty()) else {
         return Some(text.map_or(Cell::Unknown, |_| Cell::Empty));
@@ -352,7 +356,8 @@ impl Mapper {
         units
     }
 
-    /// Reads the stock of a parent that its variations share. Its SKU is not the parent's, which a later price list could publish.
+    /// Reads the stock of a parent that its variations share. Its SKU is not the parent's, which a
+    /// later price list could publish.
     pub(super) fn pool(&mut self, head: &Row, slugs: &[String]) -> Option<Pool> {
         let quantity = self.quantity(head)?;
         let own = [sku(head)];
@@ -426,7 +431,8 @@ impl Mapper {
         cells
     }
 
-    /// Reads the option columns. Those of a simple product of WooCommerce hold attributes, so they count as empty.
+    /// Reads the option columns. Those of a simple product of WooCommerce hold attributes, so they
+    /// count as empty.
     fn slots(&mut self, family: &mut Family, row: &Row, has_options: bool) -> Vec<Slot> {
         let mut slots = Vec::new();
         // The lowercase names that this row has used.
@@ -478,7 +484,8 @@ impl Mapper {
         slots
     }
 
-    /// Tells whether a row can have its SKU, and derives substitutes that do not depend on the order of the rows.
+    /// Tells whether a row can have its SKU, and derives substitutes that do not depend on the
+    /// order of the rows.
     fn skus(&mut self, family: &Family, row: &Row, slots: &[Slot]) -> (Claim, Vec<String>) {
         let sku = sku(row);
         let is_exponent = sku.contains("E+") && sku.replace(',', ".").parse::<f64>().is_ok();
@@ -519,7 +526,8 @@ impl Mapper {
         (claim, derived)
     }
 
-    /// Makes two SKUs from a text that the file does not have. They end with a hash if characters were lost, so that `A+` and `A*` differ.
+    /// Makes two SKUs from a text that the file does not have. They end with a hash if characters
+    /// were lost, so that `A+` and `A*` differ.
     fn derive(&self, text: &str, row: &Row) -> Vec<String> {
         let readable = text.replace(' ', "-");
         let is_odd = |c: char| !c.is_alphanumeric() && !"-_.".contains(c);

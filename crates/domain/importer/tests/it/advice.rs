@@ -12,7 +12,8 @@ type Prices = (i64, Option<i64>);
 const ON_SALE: Prices = (2000, Some(1500));
 const NOT_ON_SALE: Prices = (2000, None);
 
-/// Imports a file with the user's `own` mapping, and accepts all proposals. Returns the reason of a refusal that has none.
+/// Imports a file with the user's `own` mapping, and accepts all proposals. Returns the reason of a
+/// refusal that has none.
 async fn follow(subject: &Subject, file: &str, own: &[&str]) -> Result<(), String> {
     follow_as(None, subject, file, own).await
 }

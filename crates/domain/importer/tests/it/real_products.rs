@@ -20,8 +20,8 @@ fn parse(file: &[u8]) -> Vec<Value> {
     lines.collect::<Result<_, _>>().unwrap()
 }
 
-/// Returns an import file, and the price of each of its SKUs. The data set also has each catalog with one line for each variant, which is
-/// an independent source for the prices.
+/// Returns an import file, and the price of each of its SKUs. The data set also has each catalog
+/// with one line for each variant, which is an independent source for the prices.
 fn file_and_prices() -> (Vec<u8>, BTreeMap<String, i64>) {
     let mut prices = BTreeMap::new();
     let mut add = |sku: &Value, amount: &Value| {

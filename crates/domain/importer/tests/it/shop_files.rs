@@ -1,4 +1,5 @@
-//! Each `NAME.CURRENCY.csv` in `shop_files` has its result in a `.txt` file, which `STANCHION_BLESS=1` writes.
+//! Each `NAME.CURRENCY.csv` in `shop_files` has its result in a `.txt` file, which
+//! `STANCHION_BLESS=1` writes.
 
 mod checked;
 
@@ -419,7 +420,8 @@ fn a_mapping_is_bounded() {
 
 #[test]
 fn each_layout_of_an_inventory_export_states_only_what_it_knows() {
-    // The available, committed and unavailable units, and whether the first ones may include the others.
+    // The available, committed and unavailable units, and whether the first ones may include the
+    // others.
     for (columns, cells, expected) in [
         ("Shop", "7", (7, None, None, false)),
         ("Location,On hand", "Shop,10", (10, None, None, true)),

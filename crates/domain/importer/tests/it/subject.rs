@@ -118,7 +118,8 @@ impl Subject {
         self.import_mapped(texts, &mapping, options).await.unwrap()
     }
 
-    /// Like [`Subject::import_files`], but returns the reason why the files cannot be read with this mapping.
+    /// Like [`Subject::import_files`], but returns the reason why the files cannot be read with
+    /// this mapping.
     pub(crate) async fn import_mapped(
         &self,
         texts: &[&str],

@@ -1,4 +1,5 @@
-//! Requests and messages that have stopped. Lost telemetry looks the same, so each test needs a second sign.
+//! Requests and messages that have stopped. Lost telemetry looks the same, so each test needs a
+//! second sign.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +16,8 @@ const MAX_WAIT: Micros = 600 * SECOND;
 /// Largest share of its usual rate that an endpoint has after a drop.
 pub(super) const DROP: f64 = 0.2;
 
-/// Returns a question about a queue whose consumer has stalled, or about a route that has lost its traffic.
+/// Returns a question about a queue whose consumer has stalled, or about a route that has lost its
+/// traffic.
 pub(super) fn of(
     window: &Window,
     operation: &Operation,
@@ -40,7 +42,8 @@ fn question(endpoint: &Operation, period: &Period, onset: Micros) -> Question {
     }
 }
 
-/// Returns the time since which a steady queue has delivered nothing, although its publisher goes on.
+/// Returns the time since which a steady queue has delivered nothing, although its publisher goes
+/// on.
 fn stall(
     window: &Window,
     queue: &Endpoint,
@@ -62,8 +65,8 @@ fn stall(
     (published.map(|trace| trace.weight).sum::<f64>() >= MIN_REQUESTS).then_some(onset)
 }
 
-/// Returns the time at which a route has lost most of its requests, if it had them since the start of its service's telemetry.
-/// A batch job that calls a route for a while therefore does not count.
+/// Returns the time at which a route has lost most of its requests, if it had them since the start
+/// of its service's telemetry. A batch job that calls a route for a while therefore does not count.
 fn drop(window: &Window, route: &Operation, period: &Period) -> Option<Micros> {
     const STEP: Micros = MIN_DURATION / 2;
     let count = |start: Micros| window.latency(route, &(start..start + STEP)).total();
@@ -90,7 +93,8 @@ fn drop(window: &Window, route: &Operation, period: &Period) -> Option<Micros> {
     (is_steady && is_reporting).then_some(onset)
 }
 
-/// Returns a question about the busiest route of a service, if the service has fallen silent and its callers fail.
+/// Returns a question about the busiest route of a service, if the service has fallen silent and
+/// its callers fail.
 ///
 /// Silence alone can also mean that the traffic has ended, or that the telemetry is late.
 pub(crate) fn silence(window: &Window, service: &Name, period: &Period) -> Option<Question> {
@@ -114,7 +118,8 @@ pub(crate) fn silence(window: &Window, service: &Name, period: &Period) -> Optio
     (new.exceeds(old) >= MIN_LIKELIHOOD).then(|| question(route, period, onset))
 }
 
-/// Endpoint of a caller, and its client span. The name of the latter is often the same for all callees.
+/// Endpoint of a caller, and its client span. The name of the latter is often the same for all
+/// callees.
 type Call<'a> = (Option<&'a Operation>, &'a Operation);
 
 fn call<'a>(trace: &'a Trace, client: &'a Span) -> Call<'a> {

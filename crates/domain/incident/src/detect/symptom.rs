@@ -23,7 +23,8 @@ pub(crate) enum Symptom {
 }
 
 impl Symptom {
-    /// Kinds of errors, each with its outcome and the smallest rise of its share that is an incident.
+    /// Kinds of errors, each with its outcome and the smallest rise of its share that is an
+    /// incident.
     pub(crate) const ERRORS: [(Self, Outcome, f64); 3] = [
         (Self::Errors, Outcome::Failure, MIN_ERRORS),
         (Self::HiddenErrors, Outcome::HiddenError, MIN_ERRORS),
@@ -141,7 +142,8 @@ fn rates(window: &Window, endpoint: &Operation, question: &Question) -> [f64; 2]
     })
 }
 
-/// Returns the start and a description of the longest spike of latency or errors in a period, if it was too short for an incident.
+/// Returns the start and a description of the longest spike of latency or errors in a period, if it
+/// was too short for an incident.
 pub(crate) fn spike(
     window: &Window,
     detector: Detector,

@@ -60,8 +60,8 @@ impl Recording {
     /// `points` are additional metrics.
     ///
     /// # Errors
-    /// If a file is unreadable or malformed, if the files exceed 2 GiB or are from another period than the points, or if there is no
-    /// telemetry before and after the onset.
+    /// If a file is unreadable or malformed, if the files exceed 2 GiB or are from another period
+    /// than the points, or if there is no telemetry before and after the onset.
     pub fn load(sources: &Sources, points: Vec<Point>) -> Result<Self, FileError> {
         let failed = |paths: &[PathBuf], reason: &str| FileError {
             path: paths.first().cloned().unwrap_or_default(),
@@ -91,7 +91,8 @@ impl Recording {
         })
     }
 
-    /// Creates a recording from telemetry in memory. `baseline` is additional telemetry without a fault, from any time.
+    /// Creates a recording from telemetry in memory. `baseline` is additional telemetry without a
+    /// fault, from any time.
     ///
     /// # Errors
     /// If there is no telemetry before and after the onset.
@@ -196,12 +197,13 @@ impl Recording {
         (old.min(new) > 0 && old + new >= 2 * MIN_TRACES) || window.series.values().any(covers)
     }
 
-    /// Returns the question for the known onset. Without it, the onset is that of the first latency shift, or else the time with the
-    /// strongest evidence.
+    /// Returns the question for the known onset. Without it, the onset is that of the first latency
+    /// shift, or else the time with the strongest evidence.
     pub fn question(&self, detector: Detector) -> Question {
         match (self.onset, self.first_shift(detector)) {
             (Some(onset), None) => self.split(onset),
-            // A time from an alert is later than the fault, whose start must not be in the baseline.
+            // A time from an alert is later than the fault, whose start must not be in the
+            // baseline.
             (Some(onset), Some(shift)) => Question {
                 endpoint: shift.endpoint,
                 ..self.split(onset.min(shift.incident.start))
@@ -240,8 +242,8 @@ impl Recording {
         let best = rated
             .iter()
             .max_by(|one, other| one.0.partial_cmp(&other.0).unwrap_or(Ordering::Equal));
-        // The rating ignores a few healthy points after the onset, so a small step just before the fault rates about as well as the
-        // fault. The clearer step is listed first.
+        // The rating ignores a few healthy points after the onset, so a small step just before the
+        // fault rates about as well as the fault. The clearer step is listed first.
         let clearest = best.filter(|_| !is_scan).and_then(|((_, highest), _)| {
             rated
                 .iter()

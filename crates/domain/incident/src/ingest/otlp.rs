@@ -18,9 +18,11 @@ use messages::{
     JsonRequest, LogsRequest, MetricsRequest, PartialSuccess, Response, Status, TracesRequest,
 };
 
-/// Largest number of objects and strings in a request. An empty span needs two bytes in a request, and about 170 in memory.
+/// Largest number of objects and strings in a request. An empty span needs two bytes in a request,
+/// and about 170 in memory.
 const MAX_ELEMENTS: usize = 400_000;
-/// Depth of the deepest repeated message, which is an attribute of a metric point or of a span event.
+/// Depth of the deepest repeated message, which is an attribute of a metric point or of a span
+/// event.
 const DEPTH: u32 = 6;
 /// Attributes of forwarded telemetry.
 const WEIGHT: &str = "stanchion.weight";
@@ -149,7 +151,8 @@ impl Encoding {
     }
 }
 
-/// Counts nested length-delimited fields without allocations. A string that resembles a message can increase the count.
+/// Counts nested length-delimited fields without allocations. A string that resembles a message can
+/// increase the count.
 fn count_fields(mut bytes: &[u8], depth: u32) -> usize {
     let mut count = 0;
     while !bytes.is_empty()

@@ -1,4 +1,5 @@
-//! Range queries for the metrics that the runbook knows, and their results. The caller sends the requests.
+//! Range queries for the metrics that the runbook knows, and their results. The caller sends the
+//! requests.
 
 mod expression;
 mod shown;
@@ -14,7 +15,8 @@ use crate::{Micros, Name, Point, SeriesKey, Value};
 use expression::{Expression, Scope};
 pub(crate) use shown::query_of_service;
 
-/// Labels that name the service of a process and of a container, and their instances. The first one that exists counts.
+/// Labels that name the service of a process and of a container, and their instances. The first one
+/// that exists counts.
 const SERVICE: [&str; 3] = ["service_name", "exported_job", "job"];
 const CONTAINER: [&str; 3] = ["container", "k8s_container_name", "name"];
 const INSTANCE: [&str; 5] = [
@@ -39,7 +41,8 @@ const REQUESTS: [&str; 2] = [
     "http_request_duration_seconds",
     "http_server_requests_seconds",
 ];
-/// Histogram of the requests that Stanchion admits, and its routes whose duration is latency for users.
+/// Histogram of the requests that Stanchion admits, and its routes whose duration is latency for
+/// users.
 const OWN_REQUESTS: &str = "stanchion_http_request_duration_seconds";
 const OWN_ROUTES: &str = concat!(
     r#"route!~".*/(claim|import|export|images)|/(healthz|readyz|metrics)"#,
@@ -97,7 +100,8 @@ pub struct Metrics {
     pub queries: BTreeMap<SeriesKey, String>,
 }
 
-/// Returns the queries for the known metrics among all names of a Prometheus server. Add their results in this order.
+/// Returns the queries for the known metrics among all names of a Prometheus server. Add their
+/// results in this order.
 pub fn queries(names: &BTreeSet<String>) -> Vec<Query> {
     let exists = |name: &str| names.contains(name) || names.contains(&format!("{name}_sum"));
     let signals = SIGNALS.iter().filter(|signal| exists(signal.parts().0));
@@ -157,7 +161,8 @@ fn of_signal(signal: &Signal) -> Query {
     }
 }
 
-/// Returns the latency, the traffic and the errors of a histogram of requests. One slow route would vanish in the mean of all.
+/// Returns the latency, the traffic and the errors of a histogram of requests. One slow route would
+/// vanish in the mean of all.
 fn of_requests(histogram: &str, factor: f64) -> [Query; 3] {
     let mean = Expression::Of(Mean, histogram.to_owned());
     let count = format!("{histogram}_count");
@@ -186,7 +191,8 @@ fn of_convention(name: &str) -> Vec<Query> {
         (Some(Quantity::Latency), Some(base)) if is_of_server => {
             return of_requests(base, factor).into();
         }
-        // The metrics of a host belong to no service, and only the statuses of requests are known to be errors.
+        // The metrics of a host belong to no service, and only the statuses of requests are known
+        // to be errors.
         (None | Some(Quantity::HostCpu | Quantity::Outcomes), _) => return Vec::new(),
         (Some(quantity), Some(base)) if quantity != Quantity::Pauses => {
             Expression::Of(Mean, base.to_owned())
@@ -249,7 +255,8 @@ impl Query {
         .promql(&self.expression)
     }
 
-    /// Returns the key of a series; `None` if it belongs to no service, as the total of a pod or a node does.
+    /// Returns the key of a series; `None` if it belongs to no service, as the total of a pod or a
+    /// node does.
     fn key(&self, series: &RangeSeries) -> Option<SeriesKey> {
         let label = |names: &[&str]| {
             names
@@ -292,7 +299,8 @@ impl Metrics {
         let same = self.queries.keys().filter(|key| key.metric == query.metric);
         let measured: BTreeSet<_> = same.map(|key| key.service.clone()).collect();
         for series in result {
-            // The service graph counts only sampled requests, so a service's own metrics are better.
+            // The service graph counts only sampled requests, so a service's own metrics are
+            // better.
             let is_new = |key: &SeriesKey| {
                 !(self.queries.contains_key(key)
                     || (query.split == Split::Callee && measured.contains(&key.service)))

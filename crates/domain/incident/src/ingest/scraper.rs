@@ -35,7 +35,8 @@ impl Scraper {
         SIGNALS.iter().map(Signal::promql)
     }
 
-    /// Adds the points of a scraped page to a batch. The mean wait in each job queue also becomes a span, so that its shift is detected.
+    /// Adds the points of a scraped page to a batch. The mean wait in each job queue also becomes a
+    /// span, so that its shift is detected.
     pub fn scrape(&mut self, text: &str, at: Micros, batch: &mut Batch) {
         let mut samples = Samples::new();
         for (series, value) in text.lines().filter_map(|line| line.rsplit_once(' ')) {

@@ -32,8 +32,9 @@ impl Tap {
         &self.0.requests
     }
 
-    /// Records a log line. `trace` is 0 outside of requests. `text` is called only if the line enters the sample. Secrets are removed
-    /// at once, because the batch can be forwarded to another server.
+    /// Records a log line. `trace` is 0 outside of requests. `text` is called only if the line
+    /// enters the sample. Secrets are removed at once, because the batch can be forwarded to
+    /// another server.
     pub fn log(&self, at: Timestamp, trace: u128, is_error: bool, text: impl FnOnce() -> String) {
         if self.0.line_count.fetch_add(1, Ordering::Relaxed) < MAX_LINES {
             let line = LogLine {
@@ -95,7 +96,8 @@ impl Tap {
     }
 }
 
-/// Returns the span of a request with one span for each call. The parent of a call is the last call that contains it.
+/// Returns the span of a request with one span for each call. The parent of a call is the last call
+/// that contains it.
 fn spans(mut request: Span, sample: &SampledRequest) -> Vec<Span> {
     let record = sample.calls.as_ref().map(Calls::take).unwrap_or_default();
     let tags = record
@@ -132,7 +134,8 @@ fn spans(mut request: Span, sample: &SampledRequest) -> Vec<Span> {
             ..Span::request(request.trace, operation, start, end - start)
         });
     }
-    // Calls do not record their results. A failed request that has spent most of its time in its last call gave up on that call.
+    // Calls do not record their results. A failed request that has spent most of its time in its
+    // last call gave up on that call.
     if let [_, .., last] = &mut spans[..]
         && request.has_failed()
         && 2 * last.duration >= request.duration

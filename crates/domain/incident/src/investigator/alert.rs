@@ -42,7 +42,8 @@ pub enum AlertOutcome {
 }
 
 impl Investigator {
-    /// Investigates the service of an alert from its start. Returns the outcome, and the incident that covers the alert.
+    /// Investigates the service of an alert from its start. Returns the outcome, and the incident
+    /// that covers the alert.
     pub fn alert(
         &mut self,
         window: &Window,
@@ -78,7 +79,8 @@ impl Investigator {
         start: Micros,
     ) -> Result<Case, AlertOutcome> {
         let end = window.watermark(service, now);
-        // A fault is older than its alert by the rule's `for`, and by the time that the rule's rates need to rise.
+        // A fault is older than its alert by the rule's `for`, and by the time that the rule's
+        // rates need to rise.
         let latest = floor(start.min(end - MIN_DURATION), SLOT);
         let question = |(operation, endpoint): (&Operation, &Endpoint)| {
             let onset = likely_onset(endpoint, &(latest - BASELINE..end), latest).unwrap_or(latest);

@@ -30,7 +30,8 @@ const MAX_HOLD: Micros = 66 * SECOND;
 pub(super) struct Case {
     pub(super) incident: Incident,
     pub(super) endpoint: Operation,
-    /// Whether the detector has opened the incident in the trusted copy of the window, which is then its only evidence.
+    /// Whether the detector has opened the incident in the trusted copy of the window, which is
+    /// then its only evidence.
     pub(super) is_trusted: bool,
     /// Services in the traces of the endpoint.
     pub(super) services: BTreeSet<Name>,
@@ -48,7 +49,8 @@ pub(super) struct Case {
     unaided_since: Micros,
     /// Start of the healthy period of a recovery after which a relapse continues the incident.
     recovered: Option<Micros>,
-    /// Time for which the checks must keep passing, so that a pause of a flapping symptom is no recovery.
+    /// Time for which the checks must keep passing, so that a pause of a flapping symptom is no
+    /// recovery.
     hold: Micros,
     /// End of the last verification that has failed.
     last_failure: Micros,
@@ -110,7 +112,8 @@ impl Case {
             others: BTreeMap::new(),
             incident: Incident { id, ..incident },
             endpoint,
-            // The detection has needed three episodes, so that a pause is shorter than half of its time.
+            // The detection has needed three episodes, so that a pause is shorter than half of its
+            // time.
             hold: ((question.incident.end - onset) / 2 - VERIFICATION).clamp(0, MAX_HOLD),
             last_failure: question.incident.end,
             question,
@@ -146,7 +149,8 @@ impl Case {
             .extend(context.related_services().into_iter().cloned());
     }
 
-    /// Returns the time up to which the requests of all related services have arrived. It never moves backwards.
+    /// Returns the time up to which the requests of all related services have arrived. It never
+    /// moves backwards.
     pub(super) fn watermark(&self, window: &Window, now: Micros) -> Micros {
         let watermarks = self
             .services
@@ -178,7 +182,8 @@ impl Case {
         self.incident.record(IncidentEvent::new(at, kind, text));
     }
 
-    /// Updates the incident. `delay` is the period from the end of the complete telemetry until now.
+    /// Updates the incident. `delay` is the period from the end of the complete telemetry until
+    /// now.
     pub(super) fn update(
         &mut self,
         config: &InvestigatorConfig,
@@ -271,7 +276,8 @@ impl Case {
             text: format!("No relapse for {seconds} seconds without a mitigation"),
             passed: is_healthy && is_unaided,
         });
-        // A mitigation can reject all requests of the endpoint, and it hides a fault that would otherwise return as a new incident.
+        // A mitigation can reject all requests of the endpoint, and it hides a fault that would
+        // otherwise return as a new incident.
         if !self.mitigations.is_empty() {
             self.unaided_since = now;
             self.last_request = now;

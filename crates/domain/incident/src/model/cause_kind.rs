@@ -6,7 +6,8 @@ use crate::RunbookStep;
 const UNEXPLAINED: &str =
     "The telemetry shows the place, but does not prove a cause. Start with what differs.";
 
-/// Kind of a finding. Those from `traffic-drop` to `repeated-calls` only say what was observed. The others name a measured cause.
+/// Kind of a finding. Those from `traffic-drop` to `repeated-calls` only say what was observed. The
+/// others name a measured cause.
 // Each kind is declared after all kinds that it can explain.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize, Serialize, ToSchema,
@@ -88,7 +89,8 @@ impl CauseKind {
             }
     }
 
-    /// Whether this cause makes a process stand still. It then delays the process's own code, and not only its calls.
+    /// Whether this cause makes a process stand still. It then delays the process's own code, and
+    /// not only its calls.
     pub(crate) fn is_in_process(self) -> bool {
         use CauseKind::*;
         matches!(

@@ -29,9 +29,11 @@ pub struct Incident {
     pub services: Vec<String>,
     /// Up to five groups of failures since the onset. The most common new one is first.
     pub failures: Vec<FailureGroup>,
-    /// Up to 15 properties that set the affected requests apart; empty if the traces show no symptom.
+    /// Up to 15 properties that set the affected requests apart; empty if the traces show no
+    /// symptom.
     pub differences: Vec<Difference>,
-    /// Up to 15 waits, operations, attributes and log lines that changed at the onset. They can be causes, effects or unrelated.
+    /// Up to 15 waits, operations, attributes and log lines that changed at the onset. They can be
+    /// causes, effects or unrelated.
     pub coincidences: Vec<String>,
     /// Missing signals and other problems with the telemetry.
     pub limitations: Vec<String>,
@@ -59,7 +61,8 @@ pub enum IncidentStatus {
     Open,
     /// All checks passed while a mitigation was in effect.
     Mitigated,
-    /// All checks passed without a mitigation. Only a relapse within ten minutes opens the incident again.
+    /// All checks passed without a mitigation. Only a relapse within ten minutes opens the incident
+    /// again.
     Recovered,
     /// The observation ended without a verified recovery. This state is final.
     Unverified,
@@ -122,7 +125,8 @@ impl fmt::Display for IncidentCause {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ConfidenceLevel {
-    /// The traces show the place, and the cause was measured. Only such a cause can start an automatic mitigation.
+    /// The traces show the place, and the cause was measured. Only such a cause can start an
+    /// automatic mitigation.
     High,
     /// The traces show the place, but nothing proves a cause.
     Medium,
@@ -150,7 +154,8 @@ pub struct RequestCount {
     pub matching: u64,
     /// Number of all requests in the group.
     pub total: u64,
-    /// For a quantity, the median of each matching request's largest value, such as `55 ms`; otherwise `null`.
+    /// For a quantity, the median of each matching request's largest value, such as `55 ms`;
+    /// otherwise `null`.
     pub median: Option<String>,
 }
 
@@ -161,7 +166,8 @@ pub struct FailureGroup {
     pub service: String,
     /// Name of one such span.
     pub operation: String,
-    /// One of the messages, without secrets and at most 200 bytes long; empty if the telemetry has none.
+    /// One of the messages, without secrets and at most 200 bytes long; empty if the telemetry has
+    /// none.
     pub message: String,
     /// Number of requests with this failure in the baseline.
     pub before: u64,
@@ -240,7 +246,8 @@ pub struct Suggestion {
     pub target: String,
     /// Requests per second of a limit on each server; 0 for a switch.
     pub per_second: u32,
-    /// Estimated share of the requests that it affects, from 0 to 1, in the class of traffic that it affects most.
+    /// Estimated share of the requests that it affects, from 0 to 1, in the class of traffic that
+    /// it affects most.
     pub affected_share: f64,
     /// Name under which the mitigation is started.
     pub name: String,

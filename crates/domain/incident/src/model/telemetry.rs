@@ -11,12 +11,14 @@ pub type Period = Range<Micros>;
 /// One second.
 pub const SECOND: Micros = 1_000_000;
 
-/// One line of at most 200 bytes without control characters. Longer strings are truncated. Cheap to clone.
+/// One line of at most 200 bytes without control characters. Longer strings are truncated. Cheap to
+/// clone.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Name(Arc<str>);
 
 impl Name {
-    /// Returns a string literal for PromQL, TraceQL and LogQL. They accept the escapes of JSON, but not those of Rust.
+    /// Returns a string literal for PromQL, TraceQL and LogQL. They accept the escapes of JSON, but
+    /// not those of Rust.
     pub(crate) fn quoted(&self) -> String {
         serde_json::Value::from(&**self).to_string()
     }
@@ -155,7 +157,8 @@ pub struct Span {
     pub publisher: Option<Box<Publisher>>,
 }
 
-/// The span that has published a message. It is the first link of the consumer's span, or else its parent.
+/// The span that has published a message. It is the first link of the consumer's span, or else its
+/// parent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Publisher {
     /// Id of its trace.
@@ -225,7 +228,8 @@ pub enum SpanKind {
     QueueWait,
     /// Wait of a job or a message for its consumer. The span has the name of the queue.
     JobWait,
-    /// Blocking read of a consumer, such as `BRPOP`. It is long while there is no work, so its duration is not latency.
+    /// Blocking read of a consumer, such as `BRPOP`. It is long while there is no work, so its
+    /// duration is not latency.
     Idle,
 }
 
@@ -263,7 +267,8 @@ pub enum Tag {
     Message,
     /// Host and port that a call goes to.
     Peer,
-    /// Any other attribute of the span, of its events or of its process. The value has the form `key=value`.
+    /// Any other attribute of the span, of its events or of its process. The value has the form
+    /// `key=value`.
     Other,
 }
 

@@ -20,7 +20,8 @@ pub struct IncidentEvent {
     pub mitigation: Option<String>,
     /// Why the automatic mitigation of this incident ended.
     pub end_reason: Option<MitigationEnd>,
-    /// `data.version` of the event that announces this entry to webhooks; `null` if it is not announced.
+    /// `data.version` of the event that announces this entry to webhooks; `null` if it is not
+    /// announced.
     pub announcement: Option<u32>,
 }
 
@@ -103,7 +104,8 @@ impl IncidentEvent {
 }
 
 impl Incident {
-    /// Adds an entry to the timeline, unless it repeats the last one, as a failure that is retried does.
+    /// Adds an entry to the timeline, unless it repeats the last one, as a failure that is retried
+    /// does.
     pub(crate) fn record(&mut self, event: IncidentEvent) {
         let timeline = &mut self.timeline;
         if event.announcement.is_none()
@@ -131,7 +133,8 @@ impl Incident {
         self.record(event);
     }
 
-    /// Ends an incident whose server has stopped. Call it when no automatic mitigation is in effect.
+    /// Ends an incident whose server has stopped. Call it when no automatic mitigation is in
+    /// effect.
     pub fn abandon(&mut self, now: Micros) {
         let mut announced = self
             .timeline

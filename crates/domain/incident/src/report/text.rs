@@ -98,7 +98,8 @@ fn escape(text: &str) -> String {
         .collect()
 }
 
-/// Also escapes the marker of a block. After a nested list, an indented query would be a paragraph with raw HTML.
+/// Also escapes the marker of a block. After a nested list, an indented query would be a paragraph
+/// with raw HTML.
 fn escape_item(text: &str) -> String {
     let text = escape(text.trim_start());
     let rest = text.trim_start_matches(|c: char| c.is_ascii_digit());

@@ -1,5 +1,5 @@
-//! The time budget: splits the requests before and after the onset into the parts of their critical paths, and finds the parts with
-//! a lasting symptom.
+//! The time budget: splits the requests before and after the onset into the parts of their critical
+//! paths, and finds the parts with a lasting symptom.
 
 use foldhash::{HashMap, HashSet};
 
@@ -16,7 +16,8 @@ pub(super) const MIN_SLOWDOWN: f64 = 2_000.0;
 const MIN_CALLS: f64 = 0.25;
 /// Smallest number of calls per request that must be on the critical path.
 const MIN_CRITICAL: f64 = 0.05;
-/// Added time that a user notices in the fastest and in the slowest requests, in microseconds. Between them, it is half the duration.
+/// Added time that a user notices in the fastest and in the slowest requests, in microseconds.
+/// Between them, it is half the duration.
 pub(super) const NOTICEABLE: [f64; 2] = [20_000.0, 100_000.0];
 /// Largest number of parts that are compared, because each comparison visits all requests.
 const MAX_PARTS: usize = 200;
@@ -121,7 +122,8 @@ pub(super) struct Phase<'a> {
 }
 
 impl<'a> Phase<'a> {
-    /// Collects the requests that end in a period. Their own clocks decide, because those of their callees can differ.
+    /// Collects the requests that end in a period. Their own clocks decide, because those of their
+    /// callees can differ.
     fn new(
         traces: &[&'a Trace],
         period: &Period,
@@ -291,9 +293,11 @@ pub(super) enum Way {
 pub(super) struct Change<'a> {
     pub(super) part: Part<'a>,
     pub(super) way: Way,
-    /// Duration of a call, calls per request, parallel calls or share of failed requests, in the baseline and in the incident.
+    /// Duration of a call, calls per request, parallel calls or share of failed requests, in the
+    /// baseline and in the incident.
     pub(super) means: [f64; 2],
-    /// Added time of a request that uses the part, in microseconds. A failure counts as [`FAILURE_COST`].
+    /// Added time of a request that uses the part, in microseconds. A failure counts as
+    /// [`FAILURE_COST`].
     pub(super) delay: f64,
     /// The same as a mean of all requests.
     pub(super) harm: f64,
@@ -349,7 +353,8 @@ impl<'a> Budget<'a> {
         changes
             .retain(|change| !question.is_searched || change.likelihood >= MIN_SEARCHED_LIKELIHOOD);
         changes.sort_by(|one, other| other.harm.total_cmp(&one.harm));
-        // Everything below an additional call also runs more often. The time of the call includes it.
+        // Everything below an additional call also runs more often. The time of the call includes
+        // it.
         let more = changes
             .iter()
             .filter(|change| change.way == Way::More && change.part.role == Role::Gap);
@@ -363,7 +368,8 @@ impl<'a> Budget<'a> {
     }
 
     fn changes_of(&self, part: Part<'a>) -> [Option<Change<'a>>; 3] {
-        // The mix of requests varies, so a part is compared among the requests to the endpoints that use it.
+        // The mix of requests varies, so a part is compared among the requests to the endpoints
+        // that use it.
         let [old, new] = &self.phases;
         let endpoint = |usage: &Usage| &new.requests[usage.request].span.operation;
         let mut endpoints: HashSet<_> = new.usages(&part).iter().map(endpoint).collect();

@@ -105,7 +105,8 @@ impl<'a> Tree<'a> {
             [only] if !span.is_endpoint() && is_remote(span, &spans[only]) => Some(&spans[only]),
             _ => None,
         };
-        // Concurrent time belongs to the longest call. An internal span without children only waits for its siblings.
+        // Concurrent time belongs to the longest call. An internal span without children only waits
+        // for its siblings.
         let is_passive = |child: usize| {
             spans[child].kind == SpanKind::Internal && self.children[child].is_empty()
         };
@@ -165,7 +166,8 @@ fn width<'a>(spans: impl Iterator<Item = &'a Span>) -> f64 {
     f64::from(levels.fold(1, i32::max))
 }
 
-/// Removes the time between each failed call and its retry from the free periods. A claim has the start and the place of a child.
+/// Removes the time between each failed call and its retry from the free periods. A claim has the
+/// start and the place of a child.
 fn take_pauses(
     tree: &Tree<'_>,
     claims: &[(Micros, usize, Micros)],
@@ -202,7 +204,8 @@ fn is_remote(parent: &Span, child: &Span) -> bool {
     child.kind == SpanKind::Request || child.operation.service != parent.operation.service
 }
 
-/// Returns the start of a child after the start of its parent. A span of another process is moved into its parent.
+/// Returns the start of a child after the start of its parent. A span of another process is moved
+/// into its parent.
 fn start_within(parent: &Span, child: &Span) -> Micros {
     let start = child.start - parent.start;
     if is_remote(parent, child) {

@@ -1,8 +1,10 @@
 //! What sets the affected requests apart, in the manner of Honeycomb's BubbleUp.
 //!
-//! Each trace is reduced to its properties, such as an attribute or the number of calls of an operation. The affected requests are
-//! then compared with two groups of requests to the same endpoints. The others since the onset reveal a fault that hits some requests,
-//! such as a feature flag. Those before the onset reveal one that hits all, such as a release. Nothing here knows what a property means.
+//! Each trace is reduced to its properties, such as an attribute or the number of calls of an
+//! operation. The affected requests are then compared with two groups of requests to the same
+//! endpoints. The others since the onset reveal a fault that hits some requests, such as a feature
+//! flag. Those before the onset reveal one that hits all, such as a release. Nothing here knows
+//! what a property means.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +20,8 @@ use crate::statistics::{Share, millis, number, ratio, weighted_quantile};
 use crate::window::Trace;
 use crate::{Difference, Micros, Name, Operation, RequestCount, SECOND, SpanKind, Tag, report};
 
-/// Smallest difference of two shares, and its smallest log-likelihood ratio. Chance reaches it once in 15,000 comparisons.
+/// Smallest difference of two shares, and its smallest log-likelihood ratio. Chance reaches it once
+/// in 15,000 comparisons.
 const MIN_GAP: f64 = 0.25;
 const MIN_LIKELIHOOD: f64 = 8.0;
 /// Largest number of rows with attributes, with counts of spans, and with times.
@@ -29,9 +32,11 @@ const MAX_NUMBER: f64 = 1e9;
 const LEAD: Micros = 6 * SECOND;
 /// Smallest change of a count that has not risen from zero.
 const MIN_COUNT: f64 = 20.0;
-/// Smallest change of a count of spans, in standard errors. Among hundreds of client addresses, some always double by chance.
+/// Smallest change of a count of spans, in standard errors. Among hundreds of client addresses,
+/// some always double by chance.
 const MIN_DEVIATION: f64 = 4.0;
-/// Largest number of operations, of attributes and of log lines that are listed as changes at the onset.
+/// Largest number of operations, of attributes and of log lines that are listed as changes at the
+/// onset.
 const MAX_COINCIDENCES: usize = 4;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -158,7 +163,8 @@ impl<'a> Group<'a> {
         Some(weighted_quantile(self.values.get(&property)?.clone(), 0.5))
     }
 
-    /// Returns the share of the requests with at least this value. Only the traces that were kept count as trials.
+    /// Returns the share of the requests with at least this value. Only the traces that were kept
+    /// count as trials.
     fn share(&self, property: Property<'a>, least: f64) -> Share {
         let values = self.values.get(&property).into_iter().flatten();
         let matching = values.filter(|(value, _)| *value >= least);
@@ -166,7 +172,8 @@ impl<'a> Group<'a> {
         Share::new(ratio(weight, self.weight) * self.traces, self.traces)
     }
 
-    /// Says from -1 to 1 how well a property separates this group from another one; `None` if it does not.
+    /// Says from -1 to 1 how well a property separates this group from another one; `None` if it
+    /// does not.
     fn gap(&self, other: &Self, property: Property<'a>) -> Option<f64> {
         let mut least = 0.0;
         if property.is_quantity() {
@@ -198,7 +205,8 @@ impl<'a> Group<'a> {
     }
 }
 
-/// Divides the requests to the endpoints with a symptom into the affected ones, the others, and those before the onset.
+/// Divides the requests to the endpoints with a symptom into the affected ones, the others, and
+/// those before the onset.
 fn groups<'a>(budget: &Budget<'a>, main: &Change<'_>) -> [Group<'a>; 3] {
     let [old, new] = &budget.phases;
     let endpoint = |index: &usize| &new.requests[*index].span.operation;
@@ -234,7 +242,8 @@ pub(super) fn table(budget: &Budget<'_>, main: &Change<'_>) -> Vec<Difference> {
             Property::Link(..) => gap,
             // A request that fails early lacks the attributes of all later spans.
             Property::Attribute(..) if main.way == Way::Failing => gap,
-            // The hidden values of other users would all look like the one of the affected requests.
+            // The hidden values of other users would all look like the one of the affected
+            // requests.
             Property::Attribute((Tag::Other, text), _)
                 if gap < 0.0 && without_secrets(text).ends_with(REMOVED) =>
             {
@@ -275,7 +284,8 @@ pub(super) fn table(budget: &Budget<'_>, main: &Change<'_>) -> Vec<Difference> {
     rows
 }
 
-/// Lists the operations, attributes and log lines of all services whose rate changed at the onset, unless the table has them.
+/// Lists the operations, attributes and log lines of all services whose rate changed at the onset,
+/// unless the table has them.
 pub(super) fn coincidences(context: &Context<'_>, table: &[Difference]) -> Vec<String> {
     let [baseline, incident] = context.question.periods();
     let split = incident.start - LEAD;
@@ -330,7 +340,8 @@ pub(super) fn coincidences(context: &Context<'_>, table: &[Difference]) -> Vec<S
         counts.retain(|(_, [old, new])| {
             (*old == 0.0 && *new > 0.0) || old.max(*new) >= MIN_FACTOR * old.min(*new) + MIN_COUNT
         });
-        // New things come first, and of those the rare ones, because a trigger is rarer than its effects.
+        // New things come first, and of those the rare ones, because a trigger is rarer than its
+        // effects.
         counts.sort_by_key(|(_, [old, new])| ((1e3 * old / (old + new)) as u64, *new as u64));
         for (name, [old, new]) in counts.into_iter().take(MAX_COINCIDENCES) {
             let [old, new] = [old, new].map(|count| count.round() as u64);

@@ -17,7 +17,8 @@ const MAX_GROUPS: usize = 5;
 const MAX_SPANS: usize = 40;
 const MAX_LINES: usize = 10;
 
-/// Returns the message of the span in which a failure starts. Many services record it only on an enclosing span or in their log.
+/// Returns the message of the span in which a failure starts. Many services record it only on an
+/// enclosing span or in their log.
 fn message(window: &Window, request: &Request<'_>, origin: &Span) -> Name {
     let service = &origin.operation.service;
     let is_error = |line: &&TraceLine| {
@@ -39,7 +40,8 @@ fn status(span: &Span) -> Option<String> {
     Some(format!("HTTP status {}", span.tag(Tag::Status)?))
 }
 
-/// Returns what the messages of one kind of failure have in common. Ids and durations differ, while a status tells them apart.
+/// Returns what the messages of one kind of failure have in common. Ids and durations differ, while
+/// a status tells them apart.
 fn pattern(message: &str) -> String {
     let is_constant = |word: &&str| !word.contains(|c: char| c.is_ascii_digit());
     if message.starts_with("HTTP status") {
@@ -86,7 +88,8 @@ pub(super) fn groups(context: &Context<'_>, budget: &Budget<'_>) -> Vec<FailureG
     groups
 }
 
-/// Returns a typical request with a symptom. One with log lines is preferred, and for failures one with the most common message.
+/// Returns a typical request with a symptom. One with log lines is preferred, and for failures one
+/// with the most common message.
 pub(super) fn exemplar(
     window: &Window,
     budget: &Budget<'_>,

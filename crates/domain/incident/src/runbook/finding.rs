@@ -1,12 +1,14 @@
-//! Turns symptoms into causes: first a symptom that lasts, then its place, then a label with evidence of its own.
+//! Turns symptoms into causes: first a symptom that lasts, then its place, then a label with
+//! evidence of its own.
 //!
-//! Suppose that transactions pile up behind a lock. The time budget shows that one statement in `orders` has become slow, which is
-//! the place. The metrics of `orders` show transactions that wait for locks, and lock waits can make a statement slow, so they become
-//! the label. Garbage collection in the same process can have tripled as well, but it cannot delay only a statement, so it does not.
-//! Without any label, the finding is the place alone.
+//! Suppose that transactions pile up behind a lock. The time budget shows that one statement in
+//! `orders` has become slow, which is the place. The metrics of `orders` show transactions that
+//! wait for locks, and lock waits can make a statement slow, so they become the label. Garbage
+//! collection in the same process can have tripled as well, but it cannot delay only a statement,
+//! so it does not. Without any label, the finding is the place alone.
 //!
-//! No evidence is added up, so many weak signals cannot outvote the traces. Only if the traces show no symptom do metrics and logs
-//! rank the services; see [`ranking`](super::ranking).
+//! No evidence is added up, so many weak signals cannot outvote the traces. Only if the traces show
+//! no symptom do metrics and logs rank the services; see [`ranking`](super::ranking).
 
 use super::budget::{Budget, Role, Way};
 use super::place::{COMPARABLE, Place};
@@ -19,7 +21,8 @@ use crate::statistics::ratio;
 use crate::{ConfidenceLevel, IncidentCause, Operation, SpanKind};
 
 const MAX_CAUSES: usize = 3;
-/// Smallest share of a service's added time that must be inside its process for a resource of that process to explain it.
+/// Smallest share of a service's added time that must be inside its process for a resource of that
+/// process to explain it.
 pub(super) const MIN_SHARE: f64 = 0.15;
 /// Share of damaged traces from which the place is uncertain.
 const MAX_DAMAGED: f64 = 0.15;
@@ -94,8 +97,9 @@ fn explain(
         ..observation(place.change)
     };
     let part = &place.change.part;
-    // A process that stands still also ends its calls late, but it cannot delay only them. The queue behind a slow call is no
-    // evidence: a table scan can use up the CPU of a shared host, and still be the cause.
+    // A process that stands still also ends its calls late, but it cannot delay only them. The
+    // queue behind a slow call is no evidence: a table scan can use up the CPU of a shared host,
+    // and still be the cause.
     let is_inside = budget.split(place.service).is_some_and(|split| {
         let inside = split.inside - place.wait.map_or(0.0, |_| split.queued);
         ratio(inside, inside + split.outside) >= MIN_SHARE
@@ -114,7 +118,8 @@ fn explain(
     let labels = observations.iter().filter(fits);
     let label = labels.min_by_key(|label| std::cmp::Reverse(label.kind));
     let is_own = context.is_stanchion(place.service);
-    // The same delay in another statement points to what they share, such as the network or the host of the database.
+    // The same delay in another statement points to what they share, such as the network or the
+    // host of the database.
     let is_shared = budget.changes.iter().any(|other| {
         let delay = place.change.delay;
         (other.part.kind, other.way) == (SpanKind::Statement, Way::Slower)
@@ -123,13 +128,15 @@ fn explain(
             && other.delay.max(delay) <= MIN_RISE * other.delay.min(delay)
     });
     let is_measured = match (label, place.kind) {
-        // Most locks concern only writes, so a slow read points to another cause or to a second one.
+        // Most locks concern only writes, so a slow read points to another cause or to a second
+        // one.
         (Some(label), _) if label.kind == LockPileUp => !budget
             .changes
             .iter()
             .any(|change| is_slow_read(budget, change)),
         (Some(label), _) => !label.is_doubtful,
-        // A statement that was rare can have its usual duration, and a slow process also ends its statements late.
+        // A statement that was rare can have its usual duration, and a slow process also ends its
+        // statements late.
         (_, SlowStatement) => {
             place.change.way == Way::Slower && (is_own || !(is_inside || is_shared))
         }
@@ -155,7 +162,8 @@ fn explain(
     Some(finding)
 }
 
-/// Returns the finding for requests or messages that have stopped. They leave no spans for the time budget.
+/// Returns the finding for requests or messages that have stopped. They leave no spans for the time
+/// budget.
 fn absence(context: &Context<'_>) -> Option<Finding> {
     let window = context.window;
     let question = context.question;

@@ -1,7 +1,8 @@
 //! The test for a symptom that lasts.
 //!
-//! A pause of four seconds can delay a thousand requests, but it is one event. A test that counted those requests would be certain
-//! of a fault that is already over. This one counts time slots instead.
+//! A pause of four seconds can delay a thousand requests, but it is one event. A test that counted
+//! those requests would be certain of a fault that is already over. This one counts time slots
+//! instead.
 
 use std::collections::BTreeMap;
 
@@ -12,11 +13,13 @@ use crate::window::{SLOT, floor};
 
 /// Quantile of the baseline's slots that still counts as usual. The rest can be earlier spikes.
 const USUAL: f64 = 0.8;
-/// Smallest log-likelihood ratio for a larger share of bad slots. Chance reaches it about once in a thousand tests.
+/// Smallest log-likelihood ratio for a larger share of bad slots. Chance reaches it about once in a
+/// thousand tests.
 const MIN_LIKELIHOOD: f64 = 5.0;
 /// The same for an onset that is the best of about ten, by the correction of Bonferroni.
 pub(super) const MIN_SEARCHED_LIKELIHOOD: f64 = 7.5;
-/// Share of its slots in which a rarely used part must be bad, if it cannot reach [`MIN_BAD_SLOTS`].
+/// Share of its slots in which a rarely used part must be bad, if it cannot reach
+/// [`MIN_BAD_SLOTS`].
 const MOST: f64 = 2.0 / 3.0;
 /// Number of short episodes from which a symptom keeps returning.
 const MIN_EPISODES: usize = 6;
@@ -73,7 +76,8 @@ fn slots(samples: &[Sample]) -> Vec<Slot> {
     groups.into_iter().map(slot).collect()
 }
 
-/// Compares the incident with the baseline. A slot is bad if its mean or its p95 is above the usual one by half, and by `margin`.
+/// Compares the incident with the baseline. A slot is bad if its mean or its p95 is above the usual
+/// one by half, and by `margin`.
 pub(super) fn rise(samples: &[Vec<Sample>; 2], margin: f64) -> Option<Rise> {
     let [old, new] = samples.each_ref().map(|samples| slots(samples));
     let usual = median(&old.iter().map(|slot| slot.mean).collect::<Vec<_>>());

@@ -11,7 +11,8 @@ use crate::{CauseKind, Operation, RunbookStep, Span};
 /// Smallest rate of a log storm in lines per second, and its smallest growth.
 const STORM_RATE: f64 = 100.0;
 const STORM_GROWTH: f64 = 10.0;
-/// Smallest number and share of the traces in which a line has followed another one, for it to be missed.
+/// Smallest number and share of the traces in which a line has followed another one, for it to be
+/// missed.
 const MIN_SUCCESSIONS: f64 = 4.0;
 const USUAL: f64 = 0.4;
 /// Log-likelihood ratio from which further traces add little, because they are not independent.
@@ -89,7 +90,8 @@ fn broken_successions(context: &Context<'_>) -> Vec<Observation> {
             new.events,
             new.trials
         );
-        // A fault removes the line from most requests. Its callers and a changed request mix remove fewer.
+        // A fault removes the line from most requests. Its callers and a changed request mix remove
+        // fewer.
         let lost = 1.0 - new.value() / old.value();
         let surprise = SATURATION * (old.exceeds(new) / SATURATION).asinh() * lost.sqrt();
         let seen = observation(missing, CauseKind::RelatedChange, text);
@@ -98,7 +100,8 @@ fn broken_successions(context: &Context<'_>) -> Vec<Observation> {
     keys.into_iter().filter_map(observe).collect()
 }
 
-/// Operation, a template or the start of the span, and the next template. A successor of `None` matches all.
+/// Operation, a template or the start of the span, and the next template. A successor of `None`
+/// matches all.
 type Succession<'a> = (&'a Operation, Option<u32>, Option<u32>);
 
 /// Counts the traces with each succession, in the baseline and in the incident.
@@ -106,7 +109,8 @@ fn count_successions<'a>(context: &Context<'a>) -> HashMap<Succession<'a>, [f64;
     let mut counts: HashMap<Succession<'a>, [f64; 2]> = HashMap::default();
     for (phase, traces) in context.traces.iter().enumerate() {
         // A trace without any line can be the result of lost or late logs.
-        // A failed request skips lines in all its callers, and its spans already show where it failed.
+        // A failed request skips lines in all its callers, and its spans already show where it
+        // failed.
         let has_failed = |trace: &Trace| trace.spans.iter().any(Span::has_failed);
         for trace in traces
             .iter()

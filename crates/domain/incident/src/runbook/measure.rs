@@ -45,7 +45,8 @@ impl Measure {
         })
     }
 
-    /// Whether a lower value can be the worse one, as for an availability, an unknown metric, or a log line that has stopped.
+    /// Whether a lower value can be the worse one, as for an availability, an unknown metric, or a
+    /// log line that has stopped.
     pub(crate) fn can_be_too_low(&self) -> bool {
         match self {
             Self::Series(key) => {

@@ -16,7 +16,8 @@ use crate::{Micros, Name, Period, Question, SECOND, SeriesKey, Window};
 
 /// Length of the part of the baseline that sets the usual level.
 const RECENT: Micros = 1_800 * SECOND;
-/// Weights of the surprise of a resource, which belongs to one service, and of a metric without a known meaning.
+/// Weights of the surprise of a resource, which belongs to one service, and of a metric without a
+/// known meaning.
 pub(super) const LOCAL: f64 = 2.0;
 pub(super) const UNKNOWN: f64 = 0.3;
 /// Surprise of a service that has stopped sending metrics.
@@ -56,7 +57,8 @@ impl Shift {
         } else {
             0.0
         };
-        // Rare events have no usual level from which a resolution follows, so that their surprise is limited.
+        // Rare events have no usual level from which a resolution follows, so that their surprise
+        // is limited.
         let resolution = if usual == 0.0 || is_success_share(&key.metric) {
             size / 20.0
         } else {
@@ -84,7 +86,8 @@ fn is_success_share(metric: &str) -> bool {
     has_word(metric, &["availability", "success"])
 }
 
-/// Returns the quartile or the initial level that is furthest from `level`, because a fault can end early. Few values give the median.
+/// Returns the quartile or the initial level that is furthest from `level`, because a fault can end
+/// early. Few values give the median.
 fn extreme(values: &[f64], level: f64) -> f64 {
     if values.len() < 8 {
         return median(values);
@@ -101,7 +104,8 @@ fn is_symptom(metric: &str) -> bool {
     matches!(Quantity::of(metric), Some(Latency | Outcomes)) || metric == JOB_WAIT
 }
 
-/// Lists the times before `latest` at which metrics of latency or errors have become worse, the clearest first.
+/// Lists the times before `latest` at which metrics of latency or errors have become worse, the
+/// clearest first.
 pub(crate) fn likely_onsets(window: &Window, period: &Period, latest: Micros) -> Vec<Micros> {
     let symptoms = window
         .series
@@ -115,7 +119,8 @@ pub(crate) fn likely_onsets(window: &Window, period: &Period, latest: Micros) ->
     onsets.filter(|onset| known.insert(*onset)).collect()
 }
 
-/// Returns the time at which a series becomes worse, if it is still at its usual level between the onset of `question` and that time.
+/// Returns the time at which a series becomes worse, if it is still at its usual level between the
+/// onset of `question` and that time.
 pub(super) fn later_step(
     window: &Window,
     key: &SeriesKey,
@@ -132,7 +137,8 @@ pub(super) fn later_step(
     (!Shift::new(key, series, &between)?.is_worse(key)).then_some(onset)
 }
 
-/// Returns the surprise and the time of the clearest step before `latest` that makes a series worse.
+/// Returns the surprise and the time of the clearest step before `latest` that makes a series
+/// worse.
 fn step(
     key: &SeriesKey,
     series: &Series,
@@ -150,7 +156,8 @@ fn step(
         }
     };
     let values: Vec<_> = values.iter().map(badness).collect();
-    // The logarithm makes series of any unit comparable. The offset keeps it from magnifying the values near zero.
+    // The logarithm makes series of any unit comparable. The offset keeps it from magnifying the
+    // values near zero.
     let offset = values.iter().sum::<f64>() / values.len() as f64;
     let levels: Vec<_> = values
         .iter()
@@ -175,7 +182,8 @@ fn step(
     shift.is_worse(key).then_some((shift.surprise, onset))
 }
 
-/// Compares the signals of Stanchion, the symptoms of other services, and unknown metrics. The other known metrics are resources.
+/// Compares the signals of Stanchion, the symptoms of other services, and unknown metrics. The
+/// other known metrics are resources.
 pub(super) fn observe(context: &Context<'_>, budget: &Budget<'_>) -> Vec<Observation> {
     let mut shifts = Vec::new();
     let mut found = Vec::new();
@@ -219,7 +227,8 @@ pub(super) fn observe(context: &Context<'_>, budget: &Budget<'_>) -> Vec<Observa
     found
 }
 
-/// Finds services whose regular metrics have all stopped. This is no symptom by itself, because a finished job looks the same.
+/// Finds services whose regular metrics have all stopped. This is no symptom by itself, because a
+/// finished job looks the same.
 fn silent_services(context: &Context<'_>) -> Vec<Observation> {
     let Period { start, end } = context.question.incident;
     let mut points: BTreeMap<&Name, [usize; 2]> = BTreeMap::new();
@@ -315,7 +324,8 @@ pub(super) fn observation(
 
 /// Weights the latency or the errors of each service by the part that its callees do not explain.
 ///
-/// The excess of a service is its shift times its number of requests, which is the additional time or the additional failures.
+/// The excess of a service is its shift times its number of requests, which is the additional time
+/// or the additional failures.
 fn subtract_callees(
     context: &Context<'_>,
     calls: &BTreeSet<(&Name, &Name)>,

@@ -27,7 +27,8 @@ pub(super) struct Place<'a> {
     pub(super) wait: Option<&'a Change<'a>>,
 }
 
-/// Returns the main symptom of each service, the most harmful service first. `stalled` are services whose processes stand still at times.
+/// Returns the main symptom of each service, the most harmful service first. `stalled` are services
+/// whose processes stand still at times.
 pub(super) fn places<'a>(
     context: &Context<'_>,
     budget: &'a Budget<'a>,
@@ -54,7 +55,8 @@ pub(super) fn places<'a>(
             Role::Abandoned => NOTICEABLE[0],
             _ => NOTICEABLE[1].min(COMPARABLE * wait.change.delay),
         };
-        // The delay must also matter if it is spread over all requests that wait. A few slow calls cannot explain 150 timeouts.
+        // The delay must also matter if it is spread over all requests that wait. A few slow calls
+        // cannot explain 150 timeouts.
         let min_harm = COMPARABLE * min_delay * ratio(wait.harm, wait.change.delay);
         let explains = |place: &&mut Place<'_>| {
             place.change.is_noticeable
@@ -93,7 +95,8 @@ pub(super) fn places<'a>(
     services
 }
 
-/// If Stanchion's writes have lost the most time, but the incident is about a read with a slow statement, moves that statement first.
+/// If Stanchion's writes have lost the most time, but the incident is about a read with a slow
+/// statement, moves that statement first.
 fn prefer_slow_read(context: &Context<'_>, budget: &Budget<'_>, places: &mut [Place<'_>]) {
     let Some(main) = places
         .first()
@@ -145,7 +148,8 @@ impl Place<'_> {
         }
     }
 
-    /// Returns the quantity that shows the end of the symptom. Failures and the total latency have their own checks.
+    /// Returns the quantity that shows the end of the symptom. Failures and the total latency have
+    /// their own checks.
     pub(super) fn measure(&self) -> Option<Measure> {
         let operation = self.change.part.operation.clone();
         matches!(self.change.way, Way::Slower | Way::More).then_some(Measure::Time(operation))
@@ -176,10 +180,12 @@ fn owner<'a>(
     let callee = change.part.callee;
     let caller = &part.operation.service;
     let is_call = matches!(part.kind, SpanKind::Statement | SpanKind::Dependency);
-    // In Stanchion, one additional statement is no loop but a miss of the cache, or a feature that was rarely used.
+    // In Stanchion, one additional statement is no loop but a miss of the cache, or a feature that
+    // was rarely used.
     let is_loop =
         change.way == Way::More && (change.means[1] >= MIN_FACTOR || !context.is_stanchion(caller));
-    // Stanchion runs some statements in batches, whose wait for a connection has no span of its own.
+    // Stanchion runs some statements in batches, whose wait for a connection has no span of its
+    // own.
     let is_pool_wait = || {
         let access = Access::of(budget, change, caller);
         let mut waits = budget.changes.iter().filter(|other| {
@@ -209,7 +215,8 @@ fn owner<'a>(
     (callee.unwrap_or(caller), kind)
 }
 
-/// Decides between the network, a callee that accepts requests late, and a caller that reads responses late.
+/// Decides between the network, a callee that accepts requests late, and a caller that reads
+/// responses late.
 fn gap_owner<'a>(
     context: &Context<'_>,
     budget: &Budget<'a>,

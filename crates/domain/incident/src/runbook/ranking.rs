@@ -1,7 +1,8 @@
 //! Ranks services by their metrics and logs. This decides only if the traces show no symptom.
 //!
-//! The surprise of a series is the logarithm of its change as a multiple of its usual changes. A service has the surprise of its most
-//! changed symptom, plus that of its most changed resource, plus that of its logs. Ten metrics that rise together count once.
+//! The surprise of a series is the logarithm of its change as a multiple of its usual changes. A
+//! service has the surprise of its most changed symptom, plus that of its most changed resource,
+//! plus that of its logs. Ten metrics that rise together count once.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +21,8 @@ pub(super) struct Suspect<'a> {
     evidence: Vec<&'a Observation>,
 }
 
-/// Lists the services with a surprising change, the most surprising first. The surprising observations must be in that order too.
+/// Lists the services with a surprising change, the most surprising first. The surprising
+/// observations must be in that order too.
 pub(super) fn suspects(observations: &[Observation]) -> Vec<Suspect<'_>> {
     let mut strongest: BTreeMap<&Name, [Option<&Observation>; 3]> = BTreeMap::new();
     for seen in observations
@@ -71,7 +73,8 @@ pub(super) fn finding(
         .peekable();
     let is_known = symptoms.peek().is_some();
     let has_symptom = symptoms.any(|observation| observation.evidence.is_change);
-    // Requests that are as fast and as successful as before can still skip their work, but no metric can have harmed them.
+    // Requests that are as fast and as successful as before can still skip their work, but no
+    // metric can have harmed them.
     let is_skipped = (strongest.step, strongest.kind) == (RunbookStep::Logs, RelatedChange)
         && strongest.surprise >= min_surprise;
     if !is_skipped && (context.has_requests() || (is_known && !has_symptom)) {

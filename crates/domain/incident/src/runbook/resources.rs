@@ -1,4 +1,5 @@
-//! CPU, garbage collection, memory and connection pools of other services. A resource must be large enough to produce the added time.
+//! CPU, garbage collection, memory and connection pools of other services. A resource must be large
+//! enough to produce the added time.
 
 use std::collections::BTreeMap;
 
@@ -116,14 +117,16 @@ impl Resource<'_> {
         })
     }
 
-    /// Returns the kind of the resource, and its level as a multiple of the one from which it can be a cause.
+    /// Returns the kind of the resource, and its level as a multiple of the one from which it can
+    /// be a cause.
     fn size(&self, quantity: Quantity, shift: &Shift) -> Option<(CauseKind, f64)> {
         use CauseKind::*;
         let service = &self.parts[0].0.service;
         let incident = &self.context.question.incident;
         let after = shift.after;
         let rise = shift.after - shift.before;
-        // A delay of each request must also be comparable to the added time. Without traces, that time is unknown.
+        // A delay of each request must also be comparable to the added time. Without traces, that
+        // time is unknown.
         let added = self.budget.split(service).map(|split| split.inside / 1e6);
         let covers = |delay: f64| added.map_or(1.0, |added| ratio(delay, MIN_SHARE * added));
         Some(match quantity {
@@ -153,7 +156,8 @@ impl Resource<'_> {
         })
     }
 
-    /// Returns the number of cores that the process can use. Node.js and CPython run their code on one.
+    /// Returns the number of cores that the process can use. Node.js and CPython run their code on
+    /// one.
     fn cores(&self) -> Option<f64> {
         let mut keys = self.context.window.series.keys();
         let is_serial = keys.any(|key| {

@@ -59,7 +59,8 @@ fn traffic(context: &Context<'_>, service: &Name) -> Vec<Observation> {
             && share >= MIN_SHARE
             && !was_dominant
             && amplification < MIN_RISE;
-        // A client that only has a new identity, as when its key cannot be checked, adds no requests.
+        // A client that only has a new identity, as when its key cannot be checked, adds no
+        // requests.
         let is_additional = total[1] - total[0] >= (rates[1] - rates[0]) / 4.0;
         let kind = match group.0 {
             Tag::Client if is_surge && is_additional => GreedyClient,
@@ -97,7 +98,8 @@ fn observation(
     }
 }
 
-/// Returns the feature that at least 80 % of the slow requests have, and at most 20 % of the other requests to the endpoint.
+/// Returns the feature that at least 80 % of the slow requests have, and at most 20 % of the other
+/// requests to the endpoint.
 pub(crate) fn slow_feature(context: &Context<'_>) -> Option<Name> {
     let question = context.question;
     let traces = &context.traces[1];

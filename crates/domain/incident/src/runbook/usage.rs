@@ -1,7 +1,8 @@
 //! Whether the slow requests use a lock or a pool at all.
 //!
-//! Suppose that a list of products becomes slow while an import happens to hold SQLite's write lock. Both changes are real, and begin
-//! together. But a read never waits for that lock, so the lock cannot be why the list is slow.
+//! Suppose that a list of products becomes slow while an import happens to hold SQLite's write
+//! lock. Both changes are real, and begin together. But a read never waits for that lock, so the
+//! lock cannot be why the list is slow.
 
 use super::budget::{Budget, Change};
 use super::finding::MIN_SHARE;
@@ -20,7 +21,8 @@ pub(super) enum Access {
 }
 
 impl Access {
-    /// Returns the strongest access to the database of `service` that a noticeable share of the requests with a symptom have.
+    /// Returns the strongest access to the database of `service` that a noticeable share of the
+    /// requests with a symptom have.
     pub(super) fn of(budget: &Budget<'_>, change: &Change<'_>, service: &Name) -> Self {
         let mut users = Share::default();
         let mut writers = Share::default();
@@ -40,7 +42,8 @@ impl Access {
         }
     }
 
-    /// A span does not say whether its statement writes, and batched writes have no statement in the trace. So the method decides.
+    /// A span does not say whether its statement writes, and batched writes have no statement in
+    /// the trace. So the method decides.
     fn of_spans<'a>(spans: impl Iterator<Item = &'a Span>) -> Self {
         let of_span = |span: &Span| {
             let name = &*span.operation.name;
@@ -58,10 +61,12 @@ impl Access {
         spans.map(of_span).max().unwrap_or(Self::None)
     }
 
-    /// Whether requests with this access can wait for the lock or the pool that a metric describes. Other metrics always pass.
+    /// Whether requests with this access can wait for the lock or the pool that a metric describes.
+    /// Other metrics always pass.
     pub(super) fn can_wait_for(self, label: &Observation) -> bool {
         match label.kind {
-            // On PostgreSQL, a read waits for a lock on its whole table, such as that of a migration.
+            // On PostgreSQL, a read waits for a lock on its whole table, such as that of a
+            // migration.
             LockPileUp if is_of_postgres(label) => self >= Self::Reads,
             LockPileUp => self == Self::Writes,
             PoolExhaustion => self.can_wait_in(&label.subject),

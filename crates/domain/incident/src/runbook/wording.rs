@@ -41,7 +41,8 @@ pub(super) fn observation(change: &Change<'_>) -> Observation {
     if part.role == Role::Abandoned {
         text += " The caller gave up or lost the response, although the callee succeeded.";
     }
-    // A trace store does not know the names that contain a SQL text or a peer, nor the waits that the window has added.
+    // A trace store does not know the names that contain a SQL text or a peer, nor the waits that
+    // the window has added.
     let spans = match part.kind {
         SpanKind::Statement | SpanKind::Dependency if name.contains(' ') => "kind = client",
         SpanKind::JobWait => "kind = consumer",
@@ -59,7 +60,8 @@ pub(super) fn observation(change: &Change<'_>) -> Observation {
     }
 }
 
-/// Describes the requests of a callee as it has measured them, which shows whether it has changed too.
+/// Describes the requests of a callee as it has measured them, which shows whether it has changed
+/// too.
 pub(super) fn callee(context: &Context<'_>, service: &Name) -> Option<Evidence> {
     let periods = context.question.periods();
     let requests = periods.map(|period| context.window.requests(service, period));

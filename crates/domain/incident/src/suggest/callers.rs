@@ -9,7 +9,8 @@ use crate::SuggestionKind;
 
 /// Largest number of addresses in one limit.
 const MAX_ADDRESSES: usize = 32;
-/// Smallest number of samples of a caller. A single sample can represent the requests of many other callers.
+/// Smallest number of samples of a caller. A single sample can represent the requests of many other
+/// callers.
 const MIN_SAMPLES: usize = 4;
 /// Smallest rate of a caller in requests per second, and smallest growth of this rate.
 const MIN_RATE: f64 = 0.25;
@@ -40,7 +41,8 @@ fn is_address(caller: &str) -> bool {
     caller.parse::<IpAddr>().is_ok()
 }
 
-/// Returns a limit on one API key or on a few addresses, if they have added much of the load that `broad` would reject.
+/// Returns a limit on one API key or on a few addresses, if they have added much of the load that
+/// `broad` would reject.
 pub(super) fn limit_callers(reach: &Reach<'_>, broad: &Choice) -> Option<Choice> {
     let before = loads(&reach.before, broad);
     let after = loads(&reach.after, broad);
@@ -81,7 +83,8 @@ pub(super) fn limit_callers(reach: &Reach<'_>, broad: &Choice) -> Option<Choice>
 
 /// Limits an API key, or addresses together, to 1.5 times the usual rate.
 ///
-/// The limit of an address spares API keys, because the shop's backend can share its address with an attacker, as behind a proxy.
+/// The limit of an address spares API keys, because the shop's backend can share its address with
+/// an attacker, as behind a proxy.
 pub(super) fn limit(reach: &Reach<'_>, callers: &[&str]) -> Choice {
     let scope = if callers.iter().all(|caller| is_address(caller)) {
         "keyless"

@@ -1,6 +1,8 @@
-//! Judges a mitigation by the requests that still succeed. Latency cannot do that, because a server that rejects everyone is fast.
+//! Judges a mitigation by the requests that still succeed. Latency cannot do that, because a server
+//! that rejects everyone is fast.
 //!
-//! The counts come from the sketches, which include every request, so sampling does not affect them.
+//! The counts come from the sketches, which include every request, so sampling does not affect
+//! them.
 
 use super::reach::{Reach, usual_period};
 use super::{Choice, TrafficClass};
@@ -14,7 +16,8 @@ use crate::{InvestigatorConfig, Micros, Period, SECOND, SuggestionKind, Window};
 const MIN_GOODPUT: f64 = 2.0 / 3.0;
 /// Share of successful requests from which a lower goodput only means that fewer requests arrive.
 const WELL_SERVED: f64 = 0.9;
-/// Smallest number of expected requests in an interval. Smaller counts often fall by a third by chance.
+/// Smallest number of expected requests in an interval. Smaller counts often fall by a third by
+/// chance.
 const MIN_REQUESTS: f64 = 30.0;
 
 /// The goodput that one class of traffic must keep during a mitigation.
@@ -29,7 +32,8 @@ pub(crate) struct Guardrail {
 }
 
 impl Guardrail {
-    /// Creates a guardrail for each class. A limit on a caller exempts no route, because the other callers must still be served.
+    /// Creates a guardrail for each class. A limit on a caller exempts no route, because the other
+    /// callers must still be served.
     pub(super) fn all(
         context: &Context<'_>,
         config: &InvestigatorConfig,
@@ -50,13 +54,15 @@ impl Guardrail {
         config.classes.iter().cloned().map(guardrail).collect()
     }
 
-    /// Measures the goodput just before a mitigation, so that it is not blamed for what the incident has already done.
+    /// Measures the goodput just before a mitigation, so that it is not blamed for what the
+    /// incident has already done.
     pub(crate) fn arm(&mut self, window: &Window, service: &str, end: Micros) {
         let recent = end - interval(self.usual)..end;
         self.expected = self.class.goodput(window, service, &recent).min(self.usual);
     }
 
-    /// Describes the loss, if the goodput was too low in each of the last intervals of the period of a mitigation.
+    /// Describes the loss, if the goodput was too low in each of the last intervals of the period
+    /// of a mitigation.
     pub(crate) fn breach(&self, window: &Window, service: &str, period: &Period) -> Option<String> {
         let length = interval(self.expected);
         let start = period.end - INTERVALS * length;

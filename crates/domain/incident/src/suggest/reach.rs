@@ -8,7 +8,8 @@ use crate::statistics::{Share, ratio};
 use crate::window::{SLOT, floor, per_second};
 use crate::{Micros, Name, Outcome, Period, SECOND, Span, SpanKind, SuggestionKind, Tag};
 
-/// Time by which a load can precede the onset of its symptom, as while a queue fills. It does not count as usual traffic.
+/// Time by which a load can precede the onset of its symptom, as while a queue fills. It does not
+/// count as usual traffic.
 const LEAD: Micros = 16 * SECOND;
 /// Length of the period before it that shows the usual traffic.
 const USUAL: Micros = 60 * SECOND;
@@ -108,8 +109,9 @@ impl<'a> Reach<'a> {
 
     /// Returns the part of each class's usual traffic that a mitigation applies to.
     ///
-    /// A caller is new load only as far as its class has grown. The rest it has taken over from other callers, as a storefront with a
-    /// new API key does. Callers that a flood merely crowds out of the server, or out of the sample, have not been taken over.
+    /// A caller is new load only as far as its class has grown. The rest it has taken over from
+    /// other callers, as a storefront with a new API key does. Callers that a flood merely crowds
+    /// out of the server, or out of the sample, have not been taken over.
     fn usual(&self, choice: &Choice) -> BTreeMap<&str, Share> {
         let mut usual = shares(&self.before, choice);
         if choice.0 != SuggestionKind::Limit {
@@ -128,9 +130,11 @@ impl<'a> Reach<'a> {
         usual
     }
 
-    /// Returns the largest share of one class that a mitigation affects. Among all requests, a few sales would vanish behind many reads.
+    /// Returns the largest share of one class that a mitigation affects. Among all requests, a few
+    /// sales would vanish behind many reads.
     ///
-    /// A limit on a caller or a route is aimed at the additional requests, so only the usual traffic counts, except for sales.
+    /// A limit on a caller or a route is aimed at the additional requests, so only the usual
+    /// traffic counts, except for sales.
     pub(super) fn affected_share(&self, choice: &Choice) -> f64 {
         let (kind, target, limit) = choice;
         let rejected = match kind {

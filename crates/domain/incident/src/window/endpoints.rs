@@ -4,7 +4,8 @@ use crate::{Name, Operation};
 
 const SEPARATORS: [char; 5] = ['/', ' ', '.', ':', '='];
 
-/// Removes the query string from a name, and replaces each part that is a number or has four digits with `{id}`.
+/// Removes the query string from a name, and replaces each part that is a number or has four digits
+/// with `{id}`.
 pub(crate) fn without_ids(name: &Name) -> Name {
     let path = name.split_once('?').map_or(&**name, |(path, _)| path);
     let mut result = String::new();

@@ -1,11 +1,13 @@
 //! The time that a message waits between its publisher and its consumer.
 //!
-//! No span covers this time, so the window adds one. The queue then is an endpoint like any other, with a baseline and a p95.
+//! No span covers this time, so the window adds one. The queue then is an endpoint like any other,
+//! with a baseline and a p95.
 
 use super::{ENDPOINT_BYTES, Window, without_ids};
 use crate::{Micros, Operation, SECOND, Span, SpanKind};
 
-/// Largest number of consumer spans that wait for the spans of their publishers, and the longest wait.
+/// Largest number of consumer spans that wait for the spans of their publishers, and the longest
+/// wait.
 const MAX_UNMATCHED: usize = 4_096;
 const MAX_PUBLISHER_DELAY: Micros = 60 * SECOND;
 

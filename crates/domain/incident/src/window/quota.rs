@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Series;
 use crate::{Micros, Name, SECOND, SeriesKey};
 
-/// Largest number of series of one metric in one process. A Stanchion server runs about 80 different statements.
+/// Largest number of series of one metric in one process. A Stanchion server runs about 80
+/// different statements.
 const MAX_LABEL_VALUES: usize = 128;
 /// Time without a point after which any new series can displace a series.
 const STALE_AFTER: Micros = 150 * SECOND;
@@ -20,7 +21,8 @@ pub(super) struct Quota {
 }
 
 impl Quota {
-    /// Whether a new series has room. Above a limit it displaces a stale series, or an unknown one if it is known itself.
+    /// Whether a new series has room. Above a limit it displaces a stale series, or an unknown one
+    /// if it is known itself.
     pub(super) fn admit(
         &mut self,
         all: &mut BTreeMap<SeriesKey, Series>,

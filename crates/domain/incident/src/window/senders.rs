@@ -9,7 +9,8 @@ use crate::{Micros, Name, SECOND, Span, Tag};
 const FORGOTTEN_AFTER: Micros = 150 * SECOND;
 /// Largest number of processes. The spans of further ones count as punctual.
 const MAX_SENDERS: usize = 4_096;
-/// Share of the requests that a watermark does not wait for. It is below the loss of goodput that a recovery tolerates.
+/// Share of the requests that a watermark does not wait for. It is below the loss of goodput that a
+/// recovery tolerates.
 const MAX_MISSING: f64 = 0.03;
 
 #[derive(Clone, Debug, Default)]
@@ -58,7 +59,8 @@ impl Senders {
         });
     }
 
-    /// Returns the watermark of the slowest process that matters. That of an idle or dead one follows the clock with its last delay.
+    /// Returns the watermark of the slowest process that matters. That of an idle or dead one
+    /// follows the clock with its last delay.
     pub(super) fn watermark(&self, service: &Name) -> Option<Micros> {
         let now = self.now?;
         let mut senders: Vec<_> = self

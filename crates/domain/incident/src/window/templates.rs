@@ -1,5 +1,5 @@
-//! Log templates by the method of Drain (He et al., ICWS 2017): lines with the same length and first word belong together if most of
-//! their words are equal.
+//! Log templates by the method of Drain (He et al., ICWS 2017): lines with the same length and
+//! first word belong together if most of their words are equal.
 
 use std::collections::BTreeMap;
 

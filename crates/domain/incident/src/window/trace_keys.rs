@@ -1,7 +1,8 @@
 //! Keys under which the window stores traces.
 //!
-//! A caller chooses the trace of its request with `traceparent`. By sending all requests in one trace, it could exceed the limit of
-//! spans and so hide its load, or make the requests of the baseline count for the incident.
+//! A caller chooses the trace of its request with `traceparent`. By sending all requests in one
+//! trace, it could exceed the limit of spans and so hide its load, or make the requests of the
+//! baseline count for the incident.
 
 use foldhash::HashMap;
 
@@ -11,12 +12,14 @@ use crate::{LogLine, Span};
 #[derive(Default)]
 pub(super) struct TraceKeys {
     by_span: HashMap<(u128, u64), u128>,
-    /// Key of the last request of each trace, because a log line of the server does not name its span.
+    /// Key of the last request of each trace, because a log line of the server does not name its
+    /// span.
     by_trace: HashMap<u128, u128>,
 }
 
 impl TraceKeys {
-    /// Gives each request that continues a caller's trace a key of its own. Calls must follow their parents.
+    /// Gives each request that continues a caller's trace a key of its own. Calls must follow their
+    /// parents.
     pub(super) fn by_request(spans: &[Span]) -> Self {
         let mut keys = Self::default();
         for span in spans.iter().filter(|span| span.parent != 0) {
@@ -34,7 +37,8 @@ impl TraceKeys {
         keys
     }
 
-    /// Returns the key of a span. A request with a key of its own loses its parent, and keeps its trace id for the report.
+    /// Returns the key of a span. A request with a key of its own loses its parent, and keeps its
+    /// trace id for the report.
     pub(super) fn detach(&self, span: &mut Span) -> u128 {
         let key = self.by_span.get(&(span.trace, span.id)).copied();
         if key.is_some() && span.is_endpoint() {

@@ -1,7 +1,8 @@
 //! Traces with stratified tail sampling.
 //!
-//! All traces are kept until they exceed their memory. They are then grouped by time, operation, outcome and duration, and only the
-//! largest groups are sampled. Errors and slow requests therefore stay complete while they are rare.
+//! All traces are kept until they exceed their memory. They are then grouped by time, operation,
+//! outcome and duration, and only the largest groups are sampled. Errors and slow requests
+//! therefore stay complete while they are rare.
 
 use std::hash::BuildHasher as _;
 
@@ -82,7 +83,8 @@ impl Traces {
         self.within_for(None, period)
     }
 
-    /// Like [`Traces::within`], but a request to the endpoint determines the time of its trace, because other clocks can differ.
+    /// Like [`Traces::within`], but a request to the endpoint determines the time of its trace,
+    /// because other clocks can differ.
     pub(crate) fn within_for(&self, endpoint: Option<&Operation>, period: &Period) -> Vec<&Trace> {
         let end = |trace: &Trace| {
             let request_end = endpoint.and_then(|endpoint| {
@@ -197,7 +199,8 @@ impl Traces {
         self.is_full = self.bytes > target;
     }
 
-    /// Reduces all groups to the largest common size that fits into `target` bytes. Each group keeps its total weight.
+    /// Reduces all groups to the largest common size that fits into `target` bytes. Each group
+    /// keeps its total weight.
     fn sample(&mut self, interval: Micros, target: usize) {
         let traces = self
             .by_id

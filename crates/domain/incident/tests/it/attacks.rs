@@ -117,7 +117,8 @@ impl Shop {
         }
     }
 
-    /// Runs until a second. `own` changes the usual requests, and `foreign` creates the spans of another sender.
+    /// Runs until a second. `own` changes the usual requests, and `foreign` creates the spans of
+    /// another sender.
     fn run(
         &mut self,
         end: i64,
@@ -252,7 +253,8 @@ fn an_incident_of_another_service_does_not_prevent_a_mitigation() {
 
 #[test]
 fn a_route_that_the_backend_floods_is_limited_instead_of_its_key() {
-    // As in the drill `queue-backlog`, the wait of the jobs grows only some time after the flood has begun.
+    // As in the drill `queue-backlog`, the wait of the jobs grows only some time after the flood
+    // has begun.
     let flood = |traffic: &mut Traffic<'_>| {
         for _ in 0..if traffic.second >= ONSET - 8 { 4 } else { 0 } {
             traffic.send(JOBS, 5, BACKEND);

@@ -111,7 +111,8 @@ fn the_queue_behind_a_slow_statement_is_no_sign_of_a_busy_process() {
     }
 }
 
-/// The waits are those of a tour on an overloaded machine, which blamed the write lock for a slow list of products.
+/// The waits are those of a tour on an overloaded machine, which blamed the write lock for a slow
+/// list of products.
 #[test]
 fn a_lock_or_a_pool_is_the_cause_only_of_requests_that_use_it() {
     let statement: Fault = |request| request.statement = 278;
@@ -150,7 +151,8 @@ fn a_lock_or_a_pool_is_the_cause_only_of_requests_that_use_it() {
     }
 }
 
-/// The levels are those of drills beside busy CPUs. A backlog was taken for a lock pile-up, and a slow statement for a CPU load.
+/// The levels are those of drills beside busy CPUs. A backlog was taken for a lock pile-up, and a
+/// slow statement for a CPU load.
 #[test]
 fn a_wait_proves_little_while_other_processes_use_the_cpus() {
     let lock = ("write_lock_wait_seconds", 0.055, 0.617);
@@ -276,7 +278,8 @@ fn a_surge_of_one_group_explains_a_slow_statement_and_a_deployment_does_not() {
     }
 }
 
-/// Beside an unrelated writer, a drill's backend went from 9 to 34 of 125 requests per second, and was taken for a greedy client.
+/// Beside an unrelated writer, a drill's backend went from 9 to 34 of 125 requests per second, and
+/// was taken for a greedy client.
 #[test]
 fn a_client_that_waits_for_a_lock_is_not_proven_greedy() {
     for (lock_wait, is_confident) in [(0.003, true), (0.098, false)] {

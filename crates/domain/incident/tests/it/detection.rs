@@ -20,7 +20,8 @@ impl Arrivals {
         self.0.entry(at).or_default().spans.push(span);
     }
 
-    /// Generates ten requests per second. `arrival` gets a span with the second after its request; `None` drops the span.
+    /// Generates ten requests per second. `arrival` gets a span with the second after its request;
+    /// `None` drops the span.
     fn of_shop(
         fault: impl Fn(i64, &mut Request),
         arrival: impl Fn(i64, &mut Span) -> Option<i64>,

@@ -25,7 +25,8 @@ fn medians<'a>(incident: &'a Incident, property: &str) -> [Option<&'a str>; 3] {
     row(incident, property).map(|count| count.median.as_deref())
 }
 
-/// Slows down two of five requests in `api`, and lets `describe` add attributes. Its second argument says whether a request is slow.
+/// Slows down two of five requests in `api`, and lets `describe` add attributes. Its second
+/// argument says whether a request is slow.
 fn partial_fault(describe: impl Fn(&mut Trace, bool)) -> Incident {
     let build = |trace: &mut Trace| {
         let is_slow = trace.is_faulty() && number(trace) % 5 < 2;

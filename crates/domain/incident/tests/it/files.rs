@@ -111,8 +111,9 @@ fn a_small_step_before_the_fault_does_not_become_its_onset() {
 
 #[test]
 fn an_onset_is_not_before_the_change_of_its_cause() {
-    // The disk is slow for a moment, so the latency alone suggests an onset at second 53. The flood begins at second 68, but no onset
-    // is placed in the last 20 seconds of a recording. Second 63 is therefore as close to the flood as the onset can get.
+    // The disk is slow for a moment, so the latency alone suggests an onset at second 53. The flood
+    // begins at second 68, but no onset is placed in the last 20 seconds of a recording. Second 63
+    // is therefore as close to the flood as the onset can get.
     let slow = [39.0, 61.0, 54.0, 30.0, 68.0, 78.0, 81.0, 72.0];
     let latencies = [31.0; 10].into_iter().chain(slow);
     let points = (0..).step_by(5).zip(latencies).flat_map(|(at, latency)| {

@@ -6,7 +6,8 @@ use stanchion_testkit::{assert_contains, assert_matches};
 
 use crate::shop::*;
 
-/// A server whose searches can be slow. They are 4 % of its requests, and 10 % of those to one endpoint.
+/// A server whose searches can be slow. They are 4 % of its requests, and 10 % of those to one
+/// endpoint.
 struct Server {
     window: Window,
     investigator: Investigator,
@@ -485,7 +486,8 @@ fn the_recovery_does_not_wait_for_the_series_of_a_replaced_instance() {
     assert_eq!(server.run(100, healthy), Some(Recovered));
 }
 
-/// A spike at the end of the baseline lifts its mean above that of the incident. The check then wanted the wait to stay high.
+/// A spike at the end of the baseline lifts its mean above that of the incident. The check then
+/// wanted the wait to stay high.
 #[test]
 fn a_spike_in_the_baseline_does_not_keep_an_incident_open() {
     let mut server = Server::new(&[], 0.2, "search");

@@ -1,5 +1,5 @@
-//! Recordings of real OpenTelemetry SDKs. They are not in the repository, so `cargo xtask test` runs these tests only with
-//! `STANCHION_DATA`. `CONTRIBUTING.md` says where they come from.
+//! Recordings of real OpenTelemetry SDKs. They are not in the repository, so `cargo xtask test`
+//! runs these tests only with `STANCHION_DATA`. `CONTRIBUTING.md` says where they come from.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

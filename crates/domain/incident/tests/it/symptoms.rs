@@ -1,4 +1,5 @@
-//! Incidents other than plain latency, from OTLP: `web` calls `api`, which runs a statement, at five requests per second.
+//! Incidents other than plain latency, from OTLP: `web` calls `api`, which runs a statement, at
+//! five requests per second.
 
 use serde_json::{Value, json};
 use stanchion_incident::CauseKind::*;
@@ -86,7 +87,8 @@ impl Trace {
         self.spans[index].1["status"] = json!({"code": 2, "message": message});
     }
 
-    /// Adds a message, and its processing after `lag`. The consumer refers to the publisher as its parent, or through a link.
+    /// Adds a message, and its processing after `lag`. The consumer refers to the publisher as its
+    /// parent, or through a link.
     fn message(&mut self, lag: Option<f64>, has_link: bool) {
         let queue = json!([attribute("messaging.destination.name", "orders")]);
         self.span("api", ("orders publish", PRODUCER), 3, (4.0, 1.0))["attributes"] = queue.clone();
@@ -139,7 +141,8 @@ fn telemetry(build: impl Fn(&mut Trace)) -> Batch {
     batch
 }
 
-/// Returns the finding for the file, and the incidents of a server that receives each span a second after its end.
+/// Returns the finding for the file, and the incidents of a server that receives each span a second
+/// after its end.
 fn investigate_both(batch: &Batch) -> (Incident, Vec<Incident>) {
     let mut arrivals = Arrivals::default();
     for span in &batch.spans {

@@ -92,7 +92,8 @@ fn a_burst_counts_as_backlog_and_not_as_a_rate() {
         arrived: 963,
         ..served(3, 960)
     };
-    // If the burst counted as an arrival rate of 96 jobs per second, the maximum number of workers would be needed.
+    // If the burst counted as an arrival rate of 96 jobs per second, the maximum number of workers
+    // would be needed.
     let workers = [
         observe(&mut scaler, 60, burst),
         *steady(&mut scaler, 61..70, 3).last().unwrap(),

@@ -5,7 +5,8 @@ use std::time::Duration;
 use super::Throttled;
 use crate::model::QueueName;
 
-/// Content of a bucket. It is measured in the time that it took to earn, so that parts of a token are exact.
+/// Content of a bucket. It is measured in the time that it took to earn, so that parts of a token
+/// are exact.
 #[derive(Clone, Debug)]
 pub(super) struct Bucket {
     pub(super) queue: QueueName,

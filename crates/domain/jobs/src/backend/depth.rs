@@ -7,8 +7,9 @@ use crate::model::{Priority, QueueName};
 /// Number of jobs of a queue and priority in one state.
 #[derive(Clone, Debug)]
 pub(crate) struct Count {
-    /// `ready`, `scheduled`, `retrying`, `running`, `parked`, `dead`, `blocked` or `blocking`. `scheduled` includes `retrying`, so that
-    /// an index alone can count it. Both are therefore counted up to twice the limit.
+    /// `ready`, `scheduled`, `retrying`, `running`, `parked`, `dead`, `blocked` or `blocking`.
+    /// `scheduled` includes `retrying`, so that an index alone can count it. Both are therefore
+    /// counted up to twice the limit.
     pub(crate) state: String,
     pub(crate) queue: QueueName,
     pub(crate) priority: Priority,

@@ -15,8 +15,8 @@ use crate::states::State;
 /// Time until the next attempt to end an expired lease after the database has rejected it.
 pub(super) const POSTPONE: Duration = Duration::from_mins(1);
 
-/// Whether the database may accept the other jobs of a failed call. `Busy` is the timeout for a row that another client has
-/// locked.
+/// Whether the database may accept the other jobs of a failed call. `Busy` is the timeout for a row
+/// that another client has locked.
 pub(crate) fn is_rejection(error: &StoreError) -> bool {
     use StoreError::{Busy, Corrupt, Damaged, Database, Duplicate, StatementTimeout};
     matches!(
@@ -42,7 +42,8 @@ pub(crate) struct Ending {
     pub(crate) message: Option<String>,
     /// Result of a completed job, as JSON.
     pub(crate) result: Option<String>,
-    /// Whether a process died, or may have died, on the input. For poison this requires that the attempt had started.
+    /// Whether a process died, or may have died, on the input. For poison this requires that the
+    /// attempt had started.
     pub(crate) is_crash: bool,
     /// Number of crashes to add to the input. With 0 it only becomes suspected.
     pub(crate) crashes: u32,
@@ -121,7 +122,8 @@ impl Ending {
         })
     }
 
-    /// Returns the change if the cancellation of the job was requested: it is cancelled instead of retried.
+    /// Returns the change if the cancellation of the job was requested: it is cancelled instead of
+    /// retried.
     pub(crate) fn cancelled(&self) -> Self {
         Self {
             state: State::Cancelled,
@@ -135,7 +137,8 @@ impl Ending {
     }
 }
 
-/// Returns the number of the smallest scope in which a job keeps its unique key in this state; the largest number if there is none.
+/// Returns the number of the smallest scope in which a job keeps its unique key in this state; the
+/// largest number if there is none.
 pub(crate) fn kept_scope(state: State) -> i16 {
     let scope = UniqueScope::ALL
         .into_iter()
@@ -143,8 +146,8 @@ pub(crate) fn kept_scope(state: State) -> i16 {
     scope.map_or(i16::MAX, UniqueScope::number)
 }
 
-/// Whether workers or consumers of the change feed wait for one of these settlements: the job can be claimed at once, or it is a dead
-/// letter.
+/// Whether workers or consumers of the change feed wait for one of these settlements: the job can
+/// be claimed at once, or it is a dead letter.
 pub(crate) fn needs_hint(settlements: &[Settlement]) -> bool {
     let needs_hint = |settlement: &Settlement| match settlement.outcome {
         Outcome::GiveBack | Outcome::Dead { .. } => true,
@@ -156,8 +159,8 @@ pub(crate) fn needs_hint(settlements: &[Settlement]) -> bool {
     settlements.iter().any(needs_hint)
 }
 
-/// Returns the fences of the settlements, and one change for each fence in the order of the fences. All statements lock jobs in this
-/// order. The first of several settlements for one fence applies.
+/// Returns the fences of the settlements, and one change for each fence in the order of the fences.
+/// All statements lock jobs in this order. The first of several settlements for one fence applies.
 pub(crate) fn by_fence(
     settlements: Vec<Settlement>,
 ) -> Result<(Vec<Fence>, Vec<Ending>), StoreError> {

@@ -17,7 +17,8 @@ use crate::model::{
 use crate::rescue::RescueRules;
 use crate::states::State;
 
-/// Topic of jobs in the change feed. Only dead letters are announced; the version is the number of the last attempt.
+/// Topic of jobs in the change feed. Only dead letters are announced; the version is the number of
+/// the last attempt.
 pub const TOPIC: &str = "job";
 
 /// Maximum number of schedules that have a producer.
@@ -38,12 +39,12 @@ pub(super) const MAX_LEAD: Duration = Duration::from_secs(10);
 ///
 /// The conformance suite has a case for each of these promises:
 /// * An enqueued job is never lost.
-/// * One lease at a time holds a job. Each claim creates a new [`Fence`] with a higher attempt number.
-///   Calls with an older fence change nothing and return [`Verdict::Lost`].
+/// * One lease at a time holds a job. Each claim creates a new [`Fence`] with a higher attempt
+///   number. Calls with an older fence change nothing and return [`Verdict::Lost`].
 /// * The clock of the database decides when a lease expires.
 /// * A completed or cancelled job never runs again. Only a dead letter can be requeued.
-/// * Within a queue and priority, jobs are claimed in the order of `run_at`. A job whose transaction commits late can be
-///   overtaken.
+/// * Within a queue and priority, jobs are claimed in the order of `run_at`. A job whose
+///   transaction commits late can be overtaken.
 /// * No more jobs of a concurrency key can be claimed than its limit allows. If a slot is free, a
 ///   blocked job gets it by the next [`JobStore::sweep`] at the latest.
 /// * All claims together take jobs from a queue no faster than its [`Rate`].
@@ -60,11 +61,12 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// between.
     fn listen(&self, queues: &[QueueName]) -> Listener;
 
-    /// Enqueues all jobs or none. Returns one result for each job, in the same order. The caller has validated the jobs
-    /// with [`NewJob::check`].
+    /// Enqueues all jobs or none. Returns one result for each job, in the same order. The caller
+    /// has validated the jobs with [`NewJob::check`].
     async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError>;
 
-    /// Claims due jobs, at most [`Quota::jobs`](super::Quota::jobs) of each quota and [`Claim::max_jobs`] in all.
+    /// Claims due jobs, at most [`Quota::jobs`](super::Quota::jobs) of each quota and
+    /// [`Claim::max_jobs`] in all.
     ///
     /// Jobs with a suspected input are set aside for [`JobStore::claim_suspected`]. A worker that
     /// holds such a job gets no more jobs in total than that job's
@@ -101,18 +103,20 @@ pub trait JobStore: Send + Sync + fmt::Debug {
         lease: Duration,
     ) -> Result<Vec<LeaseStatus>, StoreError>;
 
-    /// Ends attempts: completes jobs, retries them after a delay, or makes them dead letters. Returns one verdict for each
-    /// settlement, in the same order.
+    /// Ends attempts: completes jobs, retries them after a delay, or makes them dead letters.
+    /// Returns one verdict for each settlement, in the same order.
     ///
     /// * A job with a requested cancellation is cancelled instead of retried.
     /// * A crash makes the input suspected. If a suspect's attempt ends without a crash, the input
     ///   is no longer suspected. That does not apply if the handler may never have processed the
     ///   input, as when the job is given back or parked.
-    /// * [`Reason::Poison`](crate::Reason::Poison) counts as one more crash if the attempt had started.
+    /// * [`Reason::Poison`](crate::Reason::Poison) counts as one more crash if the attempt had
+    ///   started.
     async fn settle(&self, settlements: Vec<Settlement>) -> Result<Vec<Verdict>, StoreError>;
 
-    /// Ends attempts as [`JobStore::settle`] does, but skips jobs that another transaction has locked, so that they delay no others.
-    /// Their verdict is `None`; try them again later. The default is for databases without row locks.
+    /// Ends attempts as [`JobStore::settle`] does, but skips jobs that another transaction has
+    /// locked, so that they delay no others. Their verdict is `None`; try them again later. The
+    /// default is for databases without row locks.
     async fn try_settle(
         &self,
         settlements: Vec<Settlement>,
@@ -121,8 +125,8 @@ pub trait JobStore: Send + Sync + fmt::Debug {
         Ok(verdicts.into_iter().map(Some).collect())
     }
 
-    /// Completes jobs and returns their attempts, in any order. This saves the round trip of [`JobStore::running`]. Of several reports
-    /// with one fence, only the first counts.
+    /// Completes jobs and returns their attempts, in any order. This saves the round trip of
+    /// [`JobStore::running`]. Of several reports with one fence, only the first counts.
     ///
     /// It skips stale fences, locked jobs and jobs outside of [`CompletionReport::within`]. For
     /// those, the caller falls back to [`JobStore::running`] and [`JobStore::try_settle`]. The
@@ -136,15 +140,17 @@ pub trait JobStore: Send + Sync + fmt::Debug {
         Ok(Vec::new())
     }
 
-    /// Number of jobs by queue and priority. Queues without unfinished jobs or dead letters are omitted. All but running
-    /// jobs are counted up to `count_to`.
+    /// Number of jobs by queue and priority. Queues without unfinished jobs or dead letters are
+    /// omitted. All but running jobs are counted up to `count_to`.
     async fn depth(&self, count_to: u32) -> Result<Vec<QueueDepth>, StoreError>;
 
-    /// Opens the same queue on other connections, which belong to the runtime of the caller. A call on them takes at most
-    /// `call_timeout`. Workers renew their leases there, so that a busy handler or a full connection pool cannot delay them.
+    /// Opens the same queue on other connections, which belong to the runtime of the caller. A call
+    /// on them takes at most `call_timeout`. Workers renew their leases there, so that a busy
+    /// handler or a full connection pool cannot delay them.
     async fn reopen(&self, call_timeout: Duration) -> Result<Arc<dyn JobStore>, StoreError>;
 
-    /// Enqueues jobs as [`JobStore::enqueue`] does, in the caller's transaction. The jobs exist once it commits.
+    /// Enqueues jobs as [`JobStore::enqueue`] does, in the caller's transaction. The jobs exist
+    /// once it commits.
     ///
     /// On PostgreSQL, the insert of jobs without a unique key may be deferred until the
     /// transaction's next statement or its commit, which then returns any error of the insert. Jobs
@@ -156,19 +162,21 @@ pub trait JobStore: Send + Sync + fmt::Debug {
         jobs: Vec<NewJob>,
     ) -> Result<Vec<Enqueued>, StoreError>;
 
-    /// Ends attempts as [`JobStore::settle`] does, in the caller's transaction, so that effects and completion are atomic.
+    /// Ends attempts as [`JobStore::settle`] does, in the caller's transaction, so that effects and
+    /// completion are atomic.
     async fn settle_in(
         &self,
         tx: &mut dyn Transaction,
         settlements: Vec<Settlement>,
     ) -> Result<Vec<Verdict>, StoreError>;
 
-    /// Checks a fence and locks its job until the caller's transaction ends. No other call can rescue, cancel or settle the
-    /// job in the meantime. Call it before the first effect, and roll back on [`Verdict::Lost`].
+    /// Checks a fence and locks its job until the caller's transaction ends. No other call can
+    /// rescue, cancel or settle the job in the meantime. Call it before the first effect, and roll
+    /// back on [`Verdict::Lost`].
     async fn hold(&self, tx: &mut dyn Transaction, fence: Fence) -> Result<Verdict, StoreError>;
 
-    /// Marks claimed jobs as started. If a worker process dies, only the inputs of its started jobs become suspected.
-    /// Returns one verdict for each fence, in the same order.
+    /// Marks claimed jobs as started. If a worker process dies, only the inputs of its started jobs
+    /// become suspected. Returns one verdict for each fence, in the same order.
     async fn start(&self, fences: Vec<Fence>) -> Result<Vec<Verdict>, StoreError>;
 
     /// Returns the running attempts with these fences, in any order. Expired fences are omitted.
@@ -200,11 +208,12 @@ pub trait JobStore: Send + Sync + fmt::Debug {
         holder: Holder,
     ) -> Result<Option<Claimed>, StoreError>;
 
-    /// Ends up to `limit` expired leases. [`crate::rescue::after_lost_lease`] decides the next state of each job. Locked jobs
-    /// are left for a later call.
+    /// Ends up to `limit` expired leases. [`crate::rescue::after_lost_lease`] decides the next
+    /// state of each job. Locked jobs are left for a later call.
     ///
     /// # Errors
-    /// [`JobsError::SlowRescue`] if the search took longer than [`RescueRules::search_timeout`]. Nothing was changed then.
+    /// [`JobsError::SlowRescue`] if the search took longer than [`RescueRules::search_timeout`].
+    /// Nothing was changed then.
     async fn rescue_within(
         &self,
         scope: RescueScope,
@@ -248,8 +257,8 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// Lists the queues that have a rate, by name.
     async fn rates(&self) -> Result<Vec<(QueueName, Rate)>, StoreError>;
 
-    /// Makes a waiting job due, but does not let it skip the wait list of its concurrency key. Returns `false` if the job is missing or in
-    /// another state.
+    /// Makes a waiting job due, but does not let it skip the wait list of its concurrency key.
+    /// Returns `false` if the job is missing or in another state.
     async fn run_now(&self, id: JobId) -> Result<bool, StoreError>;
 
     /// Lists up to `limit` kinds of the parked jobs of a queue.
@@ -281,12 +290,14 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// Cancels a job. If a worker holds it, the worker is notified with its next heartbeat.
     async fn cancel(&self, id: JobId) -> Result<Cancelled, StoreError>;
 
-    /// Cancels jobs as [`JobStore::cancel`] does, and returns those that are cancelled now or whose workers will be notified. Jobs that
-    /// have ended, or that another transaction has locked, are skipped.
+    /// Cancels jobs as [`JobStore::cancel`] does, and returns those that are cancelled now or whose
+    /// workers will be notified. Jobs that have ended, or that another transaction has locked, are
+    /// skipped.
     async fn cancel_all(&self, ids: Vec<JobId>) -> Result<Vec<JobId>, StoreError>;
 
-    /// Turns dead letters into cancelled jobs that end now, and returns them. They keep their reason and message, and their unique key if
-    /// its scope is [`Remembered`](crate::UniqueScope::Remembered). Other jobs, and locked ones, are skipped.
+    /// Turns dead letters into cancelled jobs that end now, and returns them. They keep their
+    /// reason and message, and their unique key if its scope is
+    /// [`Remembered`](crate::UniqueScope::Remembered). Other jobs, and locked ones, are skipped.
     async fn discard(&self, ids: Vec<JobId>) -> Result<Vec<JobId>, StoreError>;
 
     /// Lists dead letters or unfinished jobs without their contents, the oldest first.
@@ -295,8 +306,8 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// Finds a job, whether it has ended or not.
     async fn job(&self, id: JobId) -> Result<Option<JobRow>, StoreError>;
 
-    /// Lists up to `limit` jobs, the newest first, that are older than `before`. A page can be shorter than `limit` although
-    /// more jobs follow; continue with [`Page::next`].
+    /// Lists up to `limit` jobs, the newest first, that are older than `before`. A page can be
+    /// shorter than `limit` although more jobs follow; continue with [`Page::next`].
     async fn jobs(
         &self,
         filter: Filter,
@@ -307,8 +318,9 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// Times of the last `limit` completed jobs, the newest first.
     async fn recent(&self, limit: u32) -> Result<Vec<Sample>, StoreError>;
 
-    /// Number of jobs by queue that ended after `since` and not after `until`. Completed jobs, dead letters and cancelled jobs
-    /// are each counted up to `count_to`. Transactions that commit late can be missing.
+    /// Number of jobs by queue that ended after `since` and not after `until`. Completed jobs, dead
+    /// letters and cancelled jobs are each counted up to `count_to`. Transactions that commit late
+    /// can be missing.
     async fn throughput(
         &self,
         since: Timestamp,
@@ -376,7 +388,8 @@ pub struct ScheduleRow {
     /// Text that describes when the schedule fires and what it enqueues. The application chooses
     /// the format.
     pub definition: String,
-    /// Owner of a schedule that exists only in the database; `None` for one from code or a configuration.
+    /// Owner of a schedule that exists only in the database; `None` for one from code or a
+    /// configuration.
     pub producer: Option<String>,
     /// Scheduled times up to and including this one count as fired, and enqueue no further job.
     pub fired: Timestamp,

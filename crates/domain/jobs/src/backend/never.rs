@@ -1,8 +1,8 @@
 //! The `run_at` of jobs that wait for a slot of their concurrency key.
 //!
-//! Such a job is `waiting` like any other, but it is due at [`NEVER`], so claims do not read it. Its
-//! real time is in `concurrency_since`. Statements write `{never}`, which becomes a literal, because
-//! the planner cannot match a parameter with the conditions of the partial indexes.
+//! Such a job is `waiting` like any other, but it is due at [`NEVER`], so claims do not read it.
+//! Its real time is in `concurrency_since`. Statements write `{never}`, which becomes a literal,
+//! because the planner cannot match a parameter with the conditions of the partial indexes.
 
 use stanchion_store::{Dialect, Statement};
 

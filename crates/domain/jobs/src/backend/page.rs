@@ -72,7 +72,8 @@ impl Search {
     }
 }
 
-/// Returns the newest jobs. A job that ended between the searches of the two tables was found twice.
+/// Returns the newest jobs. A job that ended between the searches of the two tables was found
+/// twice.
 pub(crate) fn paged(mut jobs: Vec<JobRow>, limit: u32) -> Page {
     jobs.sort_by(|a, b| b.id.cmp(&a.id).then(b.state.cmp(&a.state)));
     jobs.dedup_by_key(|job| job.id);

@@ -119,7 +119,8 @@ impl PostgresJobs {
         }
     }
 
-    /// Notifies the workers of all queues. Each of them then claims, so this is only for maintenance and for the actions of operators.
+    /// Notifies the workers of all queues. Each of them then claims, so this is only for
+    /// maintenance and for the actions of operators.
     fn hint_all_if(&self, is_needed: bool) {
         if is_needed {
             self.store.hint_all_queues();
@@ -155,8 +156,8 @@ impl JobStore for PostgresJobs {
             tx.commit().await?;
             Ok(enqueued)
         };
-        // An application's transaction can hold a unique key for long. Duplicates that waited for it in the database would take all
-        // connections, so they wait here.
+        // An application's transaction can hold a unique key for long. Duplicates that waited for
+        // it in the database would take all connections, so they wait here.
         let clock = self.store.clock();
         let mut pause = Duration::from_millis(100);
         let end = clock.monotonic() + self.store.config().lock_timeout;
@@ -320,7 +321,8 @@ impl JobStore for PostgresJobs {
                 let (searched_at, lost) =
                     settle::expired(&mut tx, &scope, rules, from, limit).await?;
                 if !rules.is_in_time(began, clock.monotonic()) {
-                    // A dropped transaction would keep its locks for a moment, and the next rescue would skip the jobs.
+                    // A dropped transaction would keep its locks for a moment, and the next rescue
+                    // would skip the jobs.
                     tx.rollback().await?;
                     return Ok((None, Some(Vec::new())));
                 }

@@ -25,7 +25,8 @@ pub struct Claim {
     pub quotas: Vec<Quota>,
     /// Largest number of jobs in all.
     pub max_jobs: u32,
-    /// Whether all claimed jobs start at once. Otherwise [`JobStore::start`](super::JobStore::start) marks them as started.
+    /// Whether all claimed jobs start at once. Otherwise
+    /// [`JobStore::start`](super::JobStore::start) marks them as started.
     pub starts: bool,
 }
 
@@ -123,11 +124,13 @@ pub struct QueueDepth {
     pub retrying: u64,
     /// Dead letters, counted up to the limit of the call.
     pub dead: u64,
-    /// Jobs that are due but wait for a slot of their concurrency key, counted up to the limit of the call.
+    /// Jobs that are due but wait for a slot of their concurrency key, counted up to the limit of
+    /// the call.
     pub blocked: u64,
     /// Longest wait among the blocked jobs, since they became due.
     pub oldest_blocked_age: Duration,
-    /// Longest time for which one job has kept its slot while another waited for it. It stays short while a long wait list is moving.
+    /// Longest time for which one job has kept its slot while another waited for it. It stays short
+    /// while a long wait list is moving.
     pub blocking_age: Duration,
     /// Number of concurrency slots that blocked jobs are waiting for, and whose current job is
     /// running or could run now. The blocked jobs can keep at most this many worker slots busy.

@@ -57,7 +57,8 @@ pub(crate) fn plan(
     Ok((requeues, requeued))
 }
 
-/// Patches the arguments; `None` if they become too large. If the input is the hash of the arguments, it changes with them.
+/// Patches the arguments; `None` if they become too large. If the input is the hash of the
+/// arguments, it changes with them.
 fn edit(letter: &DeadLetter, patch: Option<&Args>) -> Result<Option<RequeuedLetter>, StoreError> {
     let args = match patch {
         None => letter.args.clone(),

@@ -87,7 +87,8 @@ impl SqliteJobs {
         }
     }
 
-    /// Notifies the workers of all queues. Each of them then claims, so this is only for maintenance and for the actions of operators.
+    /// Notifies the workers of all queues. Each of them then claims, so this is only for
+    /// maintenance and for the actions of operators.
     fn hint_all_if(&self, is_needed: bool) {
         if is_needed {
             self.store.hint_all_queues();

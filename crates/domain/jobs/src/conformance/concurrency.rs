@@ -181,7 +181,8 @@ pub(super) async fn blocked_jobs_are_counted_and_listed_apart(subject: Subject) 
     assert!(counted.blocking_age >= pause, "{counted:?}");
     assert_eq!(counted.contended_slots, 1);
 
-    // The wait list has moved, so the key is not stuck, although its last job has waited for longer.
+    // The wait list has moved, so the key is not stuck, although its last job has waited for
+    // longer.
     let moved_at = subject.now().await;
     subject.attempt(DONE).await;
     let counted = depth().await;

@@ -120,7 +120,8 @@ fn the_last_missed_match_is_due_and_none_is_due_twice() {
 
 #[test]
 fn daylight_saving_time_neither_drops_nor_repeats_a_fixed_time() {
-    // In Berlin, 02:00 to 03:00 is missing on 29 March 2026, and occurs twice on 25 October. The ticks are in UTC.
+    // In Berlin, 02:00 to 03:00 is missing on 29 March 2026, and occurs twice on 25 October. The
+    // ticks are in UTC.
     for (text, from, expected) in [
         ("30 2 * * *", "2026-03-28T23:00:00Z", "01:00"),
         ("30 2 * * *", "2026-10-24T23:00:00Z", "00:30"),

@@ -6,8 +6,9 @@ use rustix::process::Signal;
 
 /// Asks the system to send SIGTERM to this process when its parent dies.
 ///
-/// `parent` is the id of the parent. Call this first in the process, with a handler for SIGTERM in place, from a thread that lives
-/// as long as the process. It has no effect on systems other than Linux.
+/// `parent` is the id of the parent. Call this first in the process, with a handler for SIGTERM in
+/// place, from a thread that lives as long as the process. It has no effect on systems other than
+/// Linux.
 ///
 /// # Errors
 /// If the parent has died already, or the system refuses.
@@ -15,8 +16,8 @@ pub fn end_with_parent(parent: u32) -> io::Result<()> {
     signal_with_parent(parent, Signal::TERM)
 }
 
-/// Asks the system to kill this process when its parent dies, like [`end_with_parent`]. For processes that have nothing to finish,
-/// or are not trusted to stop.
+/// Asks the system to kill this process when its parent dies, like [`end_with_parent`]. For
+/// processes that have nothing to finish, or are not trusted to stop.
 ///
 /// # Errors
 /// As for [`end_with_parent`].

@@ -24,7 +24,8 @@ pub(super) enum End {
     Killed,
 }
 
-/// Waits for the end of a process. After `stop` it gets SIGTERM, and is killed if it has not ended after `stop_timeout`.
+/// Waits for the end of a process. After `stop` it gets SIGTERM, and is killed if it has not ended
+/// after `stop_timeout`.
 pub(super) async fn supervise(
     mut child: Child,
     stop: CancellationToken,
@@ -44,8 +45,8 @@ pub(super) async fn supervise(
     End::Killed
 }
 
-/// Sends SIGTERM until the process has ended. One signal is not enough, because a process that has just started can lose it between the
-/// installation of its handler and its subscription.
+/// Sends SIGTERM until the process has ended. One signal is not enough, because a process that has
+/// just started can lose it between the installation of its handler and its subscription.
 async fn terminate(child: &mut Child) -> io::Result<ExitStatus> {
     loop {
         // Until the process was waited for, its id cannot belong to another one.

@@ -1,5 +1,5 @@
-//! Thread that starts worker processes. Linux signals the death of the *thread* that started a process, so this thread must live as
-//! long as the fleet; threads of a pool may end earlier.
+//! Thread that starts worker processes. Linux signals the death of the *thread* that started a
+//! process, so this thread must live as long as the fleet; threads of a pool may end earlier.
 
 use std::io;
 use std::sync::mpsc;

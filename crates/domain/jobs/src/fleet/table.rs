@@ -58,8 +58,8 @@ impl Table {
         self.counts().0.saturating_sub(wanted)
     }
 
-    /// Marks surplus workers as stopping and returns their indices. Those with the fewest jobs are first, and the youngest of
-    /// equals. `jobs` returns the number of jobs that a worker holds.
+    /// Marks surplus workers as stopping and returns their indices. Those with the fewest jobs are
+    /// first, and the youngest of equals. `jobs` returns the number of jobs that a worker holds.
     pub(super) fn shrink(&mut self, wanted: u32, jobs: impl Fn(u32) -> u64) -> Vec<u32> {
         let mut running: Vec<(u64, Reverse<Duration>, u32)> = Vec::new();
         for (index, entry) in (0..).zip(&self.entries) {
@@ -76,8 +76,8 @@ impl Table {
         stopped
     }
 
-    /// Marks missing workers as running and returns their indices. A worker that died is missing until its pause is over; no other
-    /// one starts instead.
+    /// Marks missing workers as running and returns their indices. A worker that died is missing
+    /// until its pause is over; no other one starts instead.
     pub(super) fn grow(&mut self, wanted: u32, now: Duration) -> Vec<u32> {
         let missing = wanted.saturating_sub(self.counts().0) as usize;
         let entries = (0..).zip(&mut self.entries);
@@ -102,7 +102,8 @@ impl Table {
         paused.map(|entry| entry.paused_until).min()
     }
 
-    /// Records the end of a worker. Returns the pause before the next start if the worker was not told to stop.
+    /// Records the end of a worker. Returns the pause before the next start if the worker was not
+    /// told to stop.
     pub(super) fn ended(&mut self, index: u32, now: Duration) -> Option<Duration> {
         let entry = self.entries.get_mut(index as usize)?;
         let State::Running { since } = std::mem::take(&mut entry.state) else {

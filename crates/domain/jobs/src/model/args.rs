@@ -9,7 +9,8 @@ use serde_json::value::{RawValue, to_raw_value};
 use super::{JobId, Kind};
 use crate::error::Invalid;
 
-/// Maximum size of a job's arguments in bytes. Put larger data into the object store and its key into the arguments.
+/// Maximum size of a job's arguments in bytes. Put larger data into the object store and its key
+/// into the arguments.
 pub const MAX_ARGS_BYTES: usize = 64 * 1024;
 /// Maximum size of a job's result in bytes. It is low so that a request that completes 100 jobs
 /// stays small.
@@ -141,7 +142,8 @@ fn merge(target: &str, patch: &RawValue, depth: u32) -> serde_json::Result<Box<R
 
 /// Hash of a job's input. Jobs with the same hash are expected to crash for the same reason.
 ///
-/// By default each job has its own hash. A job that processes a file should use the hash of the file.
+/// By default each job has its own hash. A job that processes a file should use the hash of the
+/// file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct InputHash(pub [u8; 32]);
 

@@ -2,7 +2,8 @@ use stanchion_kernel::Timestamp;
 
 use super::{Args, InputHash, JobId, Kind, LeaseId, Policy, Priority, QueueName, Traceparent};
 
-/// Fencing token of a claimed job. Every claim creates a new one; a call with an older one changes nothing.
+/// Fencing token of a claimed job. Every claim creates a new one; a call with an older one changes
+/// nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Fence {
     /// Id of the job.
@@ -44,7 +45,8 @@ pub struct Claimed {
     pub created_at: Timestamp,
     /// Time from which the job could be claimed.
     pub run_at: Timestamp,
-    /// Start of the wait for this attempt: `run_at`, or the end of the previous attempt if that is later.
+    /// Start of the wait for this attempt: `run_at`, or the end of the previous attempt if that is
+    /// later.
     pub waiting_since: Timestamp,
     /// Time of the claim by the database clock.
     pub claimed_at: Timestamp,

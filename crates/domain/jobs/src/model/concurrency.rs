@@ -9,7 +9,8 @@ pub const MAX_CONCURRENCY_KEY_BYTES: usize = 255;
 /// Highest limit for the jobs of a concurrency key.
 pub const MAX_CONCURRENCY: u16 = 1000;
 
-/// Name that the jobs of a [`Concurrency`] share. It has 1 to [`MAX_CONCURRENCY_KEY_BYTES`] bytes, and no control characters.
+/// Name that the jobs of a [`Concurrency`] share. It has 1 to [`MAX_CONCURRENCY_KEY_BYTES`] bytes,
+/// and no control characters.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
 pub struct ConcurrencyKey(String);

@@ -4,7 +4,8 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::Uuid;
 
-/// Id of a job: a UUIDv7, so ids sort by creation time. It is also the idempotency key for effects outside of the database.
+/// Id of a job: a UUIDv7, so ids sort by creation time. It is also the idempotency key for effects
+/// outside of the database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct JobId(pub Uuid);

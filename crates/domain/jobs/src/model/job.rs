@@ -37,7 +37,8 @@ pub struct NewJob {
     pub concurrency: Option<Concurrency>,
     /// Trace context of the producer.
     pub traceparent: Option<Traceparent>,
-    /// Time at which the message of the job was published to a broker, for `stanchion_jobs_publish_to_completion_seconds`.
+    /// Time at which the message of the job was published to a broker, for
+    /// `stanchion_jobs_publish_to_completion_seconds`.
     pub published_at: Option<Timestamp>,
     /// Who enqueued the job, for applications that let each producer read its own jobs.
     pub producer: Option<String>,
@@ -118,9 +119,11 @@ pub struct Unique {
 }
 
 impl Unique {
-    /// Hashes a key with its queue and kind, so that a producer cannot block or detect the jobs of another queue.
+    /// Hashes a key with its queue and kind, so that a producer cannot block or detect the jobs of
+    /// another queue.
     ///
-    /// The SQL function `stanchion_jobs.enqueue` computes the same hash, and PostgreSQL has SHA-256 built in.
+    /// The SQL function `stanchion_jobs.enqueue` computes the same hash, and PostgreSQL has SHA-256
+    /// built in.
     #[must_use]
     pub fn key(queue: &QueueName, kind: &Kind, key: &[u8]) -> [u8; 32] {
         let mut hasher = Sha256::new();
@@ -137,7 +140,8 @@ impl Unique {
 pub enum UniqueScope {
     /// Until its first attempt starts. From then on, another job with the same key can be enqueued.
     ///
-    /// Only this scope guarantees that a job with the key starts after the enqueuing transaction has committed.
+    /// Only this scope guarantees that a job with the key starts after the enqueuing transaction
+    /// has committed.
     Unstarted,
     /// Until the job has ended.
     Unfinished,
@@ -269,7 +273,8 @@ pub struct JobRow {
     pub reason: Option<Reason>,
     /// Message that belongs to `reason`.
     pub message: Option<String>,
-    /// Attempts that did not complete the job, the oldest first; at most [`super::MAX_ATTEMPTS_KEPT`].
+    /// Attempts that did not complete the job, the oldest first; at most
+    /// [`super::MAX_ATTEMPTS_KEPT`].
     pub attempts: Vec<Attempt>,
     /// See [`NewJob::producer`].
     pub producer: Option<String>,

@@ -12,7 +12,8 @@ pub const MAX_WORKER: usize = 128;
 /// Separates a worker's name from its owner. It is not printable, so no name contains it.
 const OWNER_SEPARATOR: char = '\t';
 
-/// Name of a queue: 1 to [`MAX_NAME`] of `a`–`z`, `0`–`9`, `-`, `_` and `.`, starting with a letter.
+/// Name of a queue: 1 to [`MAX_NAME`] of `a`–`z`, `0`–`9`, `-`, `_` and `.`, starting with a
+/// letter.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct QueueName(Arc<str>);
 

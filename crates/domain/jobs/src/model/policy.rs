@@ -4,11 +4,12 @@ pub use stanchion_kernel::{Backoff, Jitter};
 
 use crate::error::Invalid;
 
-/// Limits and backoff of a job. They are stored with the job, so a changed policy applies to new jobs only.
+/// Limits and backoff of a job. They are stored with the job, so a changed policy applies to new
+/// jobs only.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Policy {
-    /// Number of failures, 1 to 1000, after which the job becomes a dead letter. A shutdown, a snooze, an outage and an expired
-    /// lease do not count as failures.
+    /// Number of failures, 1 to 1000, after which the job becomes a dead letter. A shutdown, a
+    /// snooze, an outage and an expired lease do not count as failures.
     pub max_attempts: u16,
     /// Number of expired leases in a row, 1 to 1000, that are tolerated. One more makes the job a
     /// dead letter. An expired lease counts only if this was the worker's only job, because

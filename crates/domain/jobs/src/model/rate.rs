@@ -7,8 +7,9 @@ pub const MAX_RATE_TOKENS: u32 = 1_000_000;
 
 /// Rate at which the jobs of a queue start, across all workers.
 ///
-/// Each claimed job takes a token from a bucket that holds `burst` tokens and earns `tokens` in each `period`. In any interval, at most
-/// `burst + tokens × interval / period` jobs are therefore claimed.
+/// Each claimed job takes a token from a bucket that holds `burst` tokens and earns `tokens` in
+/// each `period`. In any interval, at most `burst + tokens × interval / period` jobs are therefore
+/// claimed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rate {
     tokens: u32,
@@ -17,7 +18,8 @@ pub struct Rate {
 }
 
 impl Rate {
-    /// Creates a rate. `tokens` and `burst` are from 1 to [`MAX_RATE_TOKENS`], and `period` is whole seconds, from one to a day.
+    /// Creates a rate. `tokens` and `burst` are from 1 to [`MAX_RATE_TOKENS`], and `period` is
+    /// whole seconds, from one to a day.
     ///
     /// # Errors
     /// [`Invalid::RateTokens`], [`Invalid::RatePeriod`], [`Invalid::RateBurst`].
@@ -62,7 +64,8 @@ impl Rate {
         f64::from(self.tokens) / self.period.as_secs_f64()
     }
 
-    /// Returns the time that a token takes to earn. It is rounded up to a microsecond, so that the rate is never exceeded.
+    /// Returns the time that a token takes to earn. It is rounded up to a microsecond, so that the
+    /// rate is never exceeded.
     pub(crate) fn interval(self) -> Duration {
         let period_us = self.period.as_secs() * 1_000_000;
         Duration::from_micros(period_us.div_ceil(self.tokens.into()))

@@ -3,7 +3,8 @@ use std::time::Duration;
 use super::{Fence, JobResult, Reason};
 use crate::states::Event;
 
-/// Result of an attempt. Messages are cut to [`super::MAX_MESSAGE_CHARS`]; delays count from now by the database clock.
+/// Result of an attempt. Messages are cut to [`super::MAX_MESSAGE_CHARS`]; delays count from now by
+/// the database clock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// The job is done, with its result if it has one.
@@ -17,8 +18,8 @@ pub enum Outcome {
         /// Error message.
         message: String,
     },
-    /// The attempt failed because a service is down, and the job is retried after a delay. It is recorded as an error, but does not count
-    /// as a failure.
+    /// The attempt failed because a service is down, and the job is retried after a delay. It is
+    /// recorded as an error, but does not count as a failure.
     Outage {
         /// Delay before the next attempt.
         after: Duration,

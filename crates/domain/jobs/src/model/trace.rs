@@ -8,7 +8,8 @@ pub struct Traceparent(String);
 const LENGTHS: [usize; 4] = [2, 32, 16, 2];
 
 impl Traceparent {
-    /// Parses a `traceparent` of version 00: four groups of lower-case hexadecimal digits, in which no id is zero.
+    /// Parses a `traceparent` of version 00: four groups of lower-case hexadecimal digits, in which
+    /// no id is zero.
     ///
     /// # Errors
     /// [`Invalid::Traceparent`].

@@ -1,4 +1,5 @@
-//! Reports of remote workers. Concurrent reports share their statements and their commit, and each has its own result.
+//! Reports of remote workers. Concurrent reports share their statements and their commit, and each
+//! has its own result.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
@@ -19,9 +20,11 @@ use crate::observe;
 
 /// Number of reports from which on a batch is full.
 const FULL_BATCH: usize = 500;
-/// Maximum number of reports that are repeated at the same time after the database has rejected their batch.
+/// Maximum number of reports that are repeated at the same time after the database has rejected
+/// their batch.
 const MAX_REPEATED: usize = 8;
-/// Pauses between the attempts to end a locked job. The first ones outlast a concurrent heartbeat or a repeated report.
+/// Pauses between the attempts to end a locked job. The first ones outlast a concurrent heartbeat
+/// or a repeated report.
 const LOCKED_PAUSES_MS: [u64; 7] = [10, 20, 40, 80, 160, 320, 640];
 
 #[derive(Debug)]
@@ -73,8 +76,8 @@ impl Reports {
         }
     }
 
-    /// Ends attempts, and returns one result for each, in the same order. A locked job joins later batches, so that it holds no
-    /// connection and no batch while it waits.
+    /// Ends attempts, and returns one result for each, in the same order. A locked job joins later
+    /// batches, so that it holds no connection and no batch while it waits.
     pub(super) async fn end(
         &self,
         ends: Vec<(Fence, AttemptEnd)>,
@@ -122,7 +125,8 @@ fn interrupted() -> StoreError {
     StoreError::CommitUnknown("the batch of a report ended early".to_owned())
 }
 
-/// Ends attempts. A batch that has only completions usually needs one call, because their outcome does not depend on the job.
+/// Ends attempts. A batch that has only completions usually needs one call, because their outcome
+/// does not depend on the job.
 async fn end_all(parts: Parts, ends: Vec<Report>) -> Vec<Settled> {
     let Some(completions) = ends.iter().map(completion).collect() else {
         return decide_and_settle(&parts, &ends).await;
@@ -275,8 +279,8 @@ async fn running(
     Ok(running.map(|attempt| (attempt.fence, attempt)).collect())
 }
 
-/// Runs a call with all items. If the database rejects it, it is repeated for each item alone, so that one item does not affect the
-/// others.
+/// Runs a call with all items. If the database rejects it, it is repeated for each item alone, so
+/// that one item does not affect the others.
 async fn each<I: Clone, O: Clone, F>(
     items: Vec<I>,
     call: impl Fn(Vec<I>) -> F,

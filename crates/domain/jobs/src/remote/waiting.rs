@@ -1,8 +1,10 @@
 //! The requests that wait for the jobs of one queue.
 //!
-//! If each of 150 waiting requests listened and polled by itself, one new job would cost 150 claims, and an empty queue 600 in every
-//! second. So they form a line, and only the first one listens and polls. When it wakes up, it leaves the line to claim, and the next one
-//! takes over. If it finds nothing, it goes to the back. If it gets jobs, there may be more, so it wakes the next one.
+//! If each of 150 waiting requests listened and polled by itself, one new job would cost 150
+//! claims, and an empty queue 600 in every second. So they form a line, and only the first one
+//! listens and polls. When it wakes up, it leaves the line to claim, and the next one takes over.
+//! If it finds nothing, it goes to the back. If it gets jobs, there may be more, so it wakes the
+//! next one.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -14,7 +16,8 @@ use tokio::sync::Notify;
 /// Line of waiting requests. A request keeps no place in it, so it can leave at any time.
 #[derive(Debug)]
 pub(super) struct WaitingLine {
-    /// Held by the first request; the mutex is fair. A hint that arrives between two holders waits for the second.
+    /// Held by the first request; the mutex is fair. A hint that arrives between two holders waits
+    /// for the second.
     listener: tokio::sync::Mutex<Listener>,
     /// Monotonic time at which the first request wakes up without a hint.
     due: Mutex<Duration>,

@@ -26,7 +26,8 @@ struct QueuePriority {
     pass: u64,
     /// Whether jobs are expected, because the last claim returned as many as requested.
     waiting: bool,
-    /// Wait of the youngest job in the last claim, and the time of that claim. The next job has not waited longer.
+    /// Wait of the youngest job in the last claim, and the time of that claim. The next job has not
+    /// waited longer.
     last: Option<(Duration, Duration)>,
 }
 
@@ -66,7 +67,8 @@ impl QueueShares {
         all.filter(|(_, state)| state.waiting)
     }
 
-    /// Returns the priority that gets the additional share: the most urgent one after aging, and the older one of equals.
+    /// Returns the priority that gets the additional share: the most urgent one after aging, and
+    /// the older one of equals.
     pub(super) fn favored(&self, now: Duration, aging: Duration) -> Option<usize> {
         let urgency = |(priority, state): &(Priority, &QueuePriority)| {
             let age = state.age(now);
@@ -99,8 +101,8 @@ impl QueueShares {
         self.pass = self.pass.saturating_add(jobs);
     }
 
-    /// Returns quotas for the priorities that are not expected to have jobs, each with whether it has had no more than the
-    /// others. A quota is the share of `whole`, or all of it if `is_idle`.
+    /// Returns quotas for the priorities that are not expected to have jobs, each with whether it
+    /// has had no more than the others. A quota is the share of `whole`, or all of it if `is_idle`.
     pub(super) fn probes(&self, whole: u32, is_idle: bool) -> Vec<(Quota, bool)> {
         let all = Priority::all().zip(&self.priorities);
         let probe = |(priority, state): (Priority, &QueuePriority)| {

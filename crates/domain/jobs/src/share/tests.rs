@@ -92,7 +92,8 @@ impl Queues {
         }
     }
 
-    /// Claims up to `max_jobs` jobs, with as many requests as the shares ask for. Returns the sources of the jobs.
+    /// Claims up to `max_jobs` jobs, with as many requests as the shares ask for. Returns the
+    /// sources of the jobs.
     fn fill(&mut self, shares: &mut Shares, max_jobs: u32) -> Vec<Source> {
         let mut all = Vec::new();
         let mut left = max_jobs;
@@ -163,7 +164,8 @@ fn count(claimed: &[Source], source: &Source) -> u64 {
     claimed.iter().filter(|one| *one == source).count() as u64
 }
 
-/// Creates shares after some claims, in which some priorities were empty and others had more than their share.
+/// Creates shares after some claims, in which some priorities were empty and others had more than
+/// their share.
 fn used(queues: usize, past: &[(u8, u8, u16)], aging: Duration) -> (Shares, Duration) {
     let mut shares = Shares::new(&names(queues), aging);
     let mut world = Queues::default();
@@ -284,7 +286,8 @@ fn a_job_of_an_idle_priority_is_next() {
     assert_eq!(world.fill(&mut shares, 1), [source(0, 9)]);
 }
 
-/// Number of jobs in a thousand from the least urgent priority, if only its jobs have waited for an hour.
+/// Number of jobs in a thousand from the least urgent priority, if only its jobs have waited for an
+/// hour.
 fn aged_jobs(aging: Duration) -> u64 {
     let mut shares = Shares::new(&names(1), aging);
     let mut world = Queues {

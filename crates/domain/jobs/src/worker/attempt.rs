@@ -94,7 +94,8 @@ impl Held {
         shared.settle(ended).await;
     }
 
-    /// Parses the arguments and starts the handler. Both are code of the application, which may panic.
+    /// Parses the arguments and starts the handler. Both are code of the application, which may
+    /// panic.
     fn start(&self, shared: &Shared, context: Context) -> Result<HandlerFuture, AttemptEnd> {
         let claimed = &self.claimed;
         let handlers = &shared.runner.handlers;
@@ -136,7 +137,8 @@ impl Held {
         end
     }
 
-    /// Decides the outcome. The message of an error comes from code of the application, which may panic.
+    /// Decides the outcome. The message of an error comes from code of the application, which may
+    /// panic.
     fn outcome(&self, shared: &Shared, end: AttemptEnd) -> Outcome {
         let decision = Decision {
             policy: &self.claimed.policy,
@@ -152,7 +154,8 @@ impl Held {
     }
 }
 
-/// Gives up the lease if the task of a job panics outside of the handler, because no result will be stored.
+/// Gives up the lease if the task of a job panics outside of the handler, because no result will be
+/// stored.
 struct PanicGuard {
     shared: Arc<Shared>,
     fence: Fence,

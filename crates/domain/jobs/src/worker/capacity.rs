@@ -43,8 +43,8 @@ impl Capacity {
         }
     }
 
-    /// Reserves the resources for a job and returns whether it fits. A job that needs more than all resources fits if no other
-    /// job uses any.
+    /// Reserves the resources for a job and returns whether it fits. A job that needs more than all
+    /// resources fits if no other job uses any.
     pub(super) fn take(&mut self, weight: Weight) -> bool {
         let used = combine(self.used, weight, u32::saturating_add, u64::saturating_add);
         let is_within = used.cpu_millis <= self.total.cpu_millis
@@ -74,7 +74,8 @@ impl Capacity {
         self.used = combine(self.used, weight, u32::saturating_sub, u64::saturating_sub);
     }
 
-    /// Undoes [`Capacity::lend`], even if the weight no longer fits. No further job starts until the excess is gone.
+    /// Undoes [`Capacity::lend`], even if the weight no longer fits. No further job starts until
+    /// the excess is gone.
     pub(super) fn reclaim(&mut self, weight: Weight) {
         self.weightless = self.weightless.saturating_sub(1);
         self.used = combine(self.used, weight, u32::saturating_add, u64::saturating_add);

@@ -61,7 +61,8 @@ impl Claimer {
         }
     }
 
-    /// Claims and starts jobs until the worker is told to stop. A worker without handlers claims nothing.
+    /// Claims and starts jobs until the worker is told to stop. A worker without handlers claims
+    /// nothing.
     pub(super) async fn work(&mut self) {
         if self.shared.runner.handlers.kinds().next().is_none() {
             return self.stop.cancelled().await;
@@ -106,8 +107,8 @@ impl Claimer {
         (self.waiting, self.running)
     }
 
-    /// Returns the number of jobs to claim. If there is no room, waits for a free slot and returns `None`, because a waiting job
-    /// may fit now.
+    /// Returns the number of jobs to claim. If there is no room, waits for a free slot and returns
+    /// `None`, because a waiting job may fit now.
     async fn free_slots(&mut self) -> Option<FreeSlots> {
         while self.running.try_join_next().is_some() {}
         let free = self.shared.capacity().free_slots();
@@ -131,7 +132,8 @@ impl Claimer {
         (!self.stop.is_cancelled()).then_some(free)
     }
 
-    /// Claims jobs for the free slots. After [`Supply::Enough`], the next claim should follow at once.
+    /// Claims jobs for the free slots. After [`Supply::Enough`], the next claim should follow at
+    /// once.
     async fn claim(&mut self, free: FreeSlots) -> Result<Supply, StoreError> {
         let shared = &self.shared;
         let waiting = &mut self.waiting;
@@ -170,7 +172,8 @@ impl Claimer {
         claim.await
     }
 
-    /// Starts the waiting jobs that fit, in their order, so that a heavy job is not overtaken forever.
+    /// Starts the waiting jobs that fit, in their order, so that a heavy job is not overtaken
+    /// forever.
     async fn start_waiting(&mut self) {
         if self.stop.is_cancelled() {
             return;
@@ -183,7 +186,8 @@ impl Claimer {
                     self.shared.leases.remove(&held.lease.fence());
                     continue;
                 }
-                // The job has not run. If it was cancelled, the database cancels it when it is returned.
+                // The job has not run. If it was cancelled, the database cancels it when it is
+                // returned.
                 Some(_) => {
                     held.end(&self.shared, AttemptEnd::GivenBack).await;
                     continue;
@@ -213,7 +217,8 @@ impl Claimer {
         }
     }
 
-    /// Stores the start of the jobs for which the claim did not. The verdict is `None` if the database fails.
+    /// Stores the start of the jobs for which the claim did not. The verdict is `None` if the
+    /// database fails.
     async fn store_starts(&self, starting: &[(Held, Slot)]) -> Vec<Option<Verdict>> {
         let not_stored = starting.iter().filter(|(held, _)| !held.started);
         let fences: Vec<Fence> = not_stored.map(|(held, _)| held.lease.fence()).collect();

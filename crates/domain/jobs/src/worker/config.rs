@@ -23,11 +23,12 @@ pub struct WorkerConfig {
     pub capacity: Weight,
     /// Lease of a job. It is renewed four times in this period.
     pub lease: Duration,
-    /// Interval of the search for expired leases and skipped jobs. Jobs of a dead worker return to the queue within `lease` plus
-    /// `scan`.
+    /// Interval of the search for expired leases and skipped jobs. Jobs of a dead worker return to
+    /// the queue within `lease` plus `scan`.
     pub scan: Duration,
-    /// Interval at which an idle worker looks for jobs, in addition to notifications. It limits how late a delayed job starts, and
-    /// is also the interval of the [sweep](crate::JobStore::sweep) for blocked jobs.
+    /// Interval at which an idle worker looks for jobs, in addition to notifications. It limits how
+    /// late a delayed job starts, and is also the interval of the [sweep](crate::JobStore::sweep)
+    /// for blocked jobs.
     pub poll: Duration,
     /// Longest time that a busy worker waits for more of its jobs to finish before it claims again,
     /// so that it can claim a larger batch.
@@ -79,7 +80,8 @@ impl Default for Maintenance {
 }
 
 impl WorkerConfig {
-    /// Creates the default settings: 100 running jobs on one core and 1 GB, a lease of 8 s and a scan every 2 s.
+    /// Creates the default settings: 100 running jobs on one core and 1 GB, a lease of 8 s and a
+    /// scan every 2 s.
     #[must_use]
     pub fn new(name: Name, queues: Vec<QueueName>) -> Self {
         Self {

@@ -1,5 +1,5 @@
-//! Thread that renews the leases of this worker and finds the expired leases of others. It has its own runtime and connections, so
-//! that no job can delay it.
+//! Thread that renews the leases of this worker and finds the expired leases of others. It has its
+//! own runtime and connections, so that no job can delay it.
 
 use std::io;
 use std::sync::Arc;
@@ -50,8 +50,9 @@ struct Moment {
 }
 
 impl Moment {
-    /// Whether the database clock has advanced by more than `tolerance` beyond the clock of this host. Then leases may have
-    /// expired although their holders are alive: the hosts were suspended, or the database clock was set forward.
+    /// Whether the database clock has advanced by more than `tolerance` beyond the clock of this
+    /// host. Then leases may have expired although their holders are alive: the hosts were
+    /// suspended, or the database clock was set forward.
     fn has_jumped(self, since: Self, tolerance: Duration) -> bool {
         let database = self.database.since(since.database);
         let host = self.host.saturating_sub(since.host);
@@ -65,7 +66,8 @@ struct Search {
     last: Option<Moment>,
     /// Whether holders may have been unable to renew their leases since the last search.
     is_outage: bool,
-    /// Monotonic time of the first search after the start, a pause of the process, a transient error or a jump of the clock.
+    /// Monotonic time of the first search after the start, a pause of the process, a transient
+    /// error or a jump of the clock.
     up_since: Option<Duration>,
     /// Number of outages since the last successful search without one.
     outages: u32,
@@ -132,7 +134,8 @@ impl Keeper {
         tokio::join!(self.renew(&*job_store), self.rescue(&*job_store));
     }
 
-    /// Returns the maximum duration of a call, so that a lease can be renewed again before it expires.
+    /// Returns the maximum duration of a call, so that a lease can be renewed again before it
+    /// expires.
     fn call_timeout(&self) -> Duration {
         self.config.renew_every()
     }
@@ -193,11 +196,13 @@ impl Keeper {
         Ok(())
     }
 
-    /// Searches for expired leases until the shutdown begins, because a stopping server accepts no more heartbeats.
+    /// Searches for expired leases until the shutdown begins, because a stopping server accepts no
+    /// more heartbeats.
     async fn rescue(&self, job_store: &dyn JobStore) {
         let mut search = Search {
             last: None,
-            // This process may be the only one that receives heartbeats, so its start is the end of an outage.
+            // This process may be the only one that receives heartbeats, so its start is the end of
+            // an outage.
             is_outage: true,
             up_since: None,
             outages: 0,
@@ -210,8 +215,8 @@ impl Keeper {
                 Err(error) => {
                     observe::failed("rescue");
                     tracing::warn!(%error, "cannot look for expired leases");
-                    // Only a transient error is an outage. Another one may repeat forever, and would prolong the leases of dead
-                    // workers each time.
+                    // Only a transient error is an outage. Another one may repeat forever, and
+                    // would prolong the leases of dead workers each time.
                     let is_outage = match &error {
                         JobsError::Store(error) => error.is_transient(),
                         error => matches!(error, JobsError::SlowRescue),
@@ -234,13 +239,15 @@ impl Keeper {
         }
     }
 
-    /// Handles expired leases and returns their number. After an outage they are prolonged, otherwise their jobs are rescued.
+    /// Handles expired leases and returns their number. After an outage they are prolonged,
+    /// otherwise their jobs are rescued.
     async fn search(
         &self,
         job_store: &dyn JobStore,
         search: &mut Search,
     ) -> Result<u64, JobsError> {
-        // The clock of this host is read first. A database that responds slowly is slow for all holders too.
+        // The clock of this host is read first. A database that responds slowly is slow for all
+        // holders too.
         let host = self.clock.monotonic();
         let database = job_store.now().await?;
         let now = Moment { database, host };
@@ -254,7 +261,8 @@ impl Keeper {
         if search.is_outage {
             return Ok(self.prolong(job_store).await?);
         }
-        // After repeated outages a slow response is accepted, because the database may just be slow.
+        // After repeated outages a slow response is accepted, because the database may just be
+        // slow.
         let factor = 2_u32.saturating_pow(search.outages);
         let rules = RescueRules {
             search_timeout: self.call_timeout().saturating_mul(factor),
@@ -269,7 +277,8 @@ impl Keeper {
         Ok(u64::try_from(rescued.len()).unwrap_or(u64::MAX))
     }
 
-    /// Prolongs expired leases, so that living holders can renew them. Those of dead workers expire again.
+    /// Prolongs expired leases, so that living holders can renew them. Those of dead workers expire
+    /// again.
     async fn prolong(&self, job_store: &dyn JobStore) -> Result<u64, StoreError> {
         let prolonged = job_store
             .prolong(2 * self.call_timeout(), MAX_RESCUED)

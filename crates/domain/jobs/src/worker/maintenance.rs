@@ -1,5 +1,5 @@
-//! Maintenance that every worker does: deletes old history, returns parked jobs, admits blocked ones, runs schedules and measures the
-//! queues.
+//! Maintenance that every worker does: deletes old history, returns parked jobs, admits blocked
+//! ones, runs schedules and measures the queues.
 
 use std::time::Duration;
 
@@ -16,10 +16,12 @@ use crate::schedule::Schedule;
 const BATCH: u32 = 1000;
 /// Maximum number of calls in a row.
 const MAX_CALLS: usize = 20;
-/// If jobs are left, the pause is this many times the duration of the calls, which therefore take a fifth of the time.
+/// If jobs are left, the pause is this many times the duration of the calls, which therefore take a
+/// fifth of the time.
 const PAUSE_FACTOR: u32 = 4;
 const SHORTEST_PAUSE: Duration = Duration::from_millis(1);
-/// Pause after a count, as a multiple of its duration. Beside an old snapshot on PostgreSQL a count can take a second.
+/// Pause after a count, as a multiple of its duration. Beside an old snapshot on PostgreSQL a count
+/// can take a second.
 const MEASURE_PAUSE_FACTOR: u32 = 10;
 const LONGEST_MEASURE_PAUSE: Duration = Duration::from_mins(5);
 /// Highest number of waiting jobs that is counted.
@@ -136,7 +138,8 @@ async fn rewind(shared: &Shared, mut depths: Vec<QueueDepth>) {
     log_failure("rewind", in_batches(rewind).await);
 }
 
-/// Repeats a call until it changes less than a full batch, up to a maximum. Returns whether there may be more to do.
+/// Repeats a call until it changes less than a full batch, up to a maximum. Returns whether there
+/// may be more to do.
 async fn in_batches<F: Future<Output = Result<u64, StoreError>>>(
     call: impl Fn() -> F,
 ) -> Result<bool, StoreError> {

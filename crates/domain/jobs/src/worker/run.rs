@@ -21,8 +21,9 @@ use crate::observe;
 const CHECK: Duration = Duration::from_secs(1);
 
 impl Runner {
-    /// Works until `stop`. Then it claims nothing more and waits up to the grace period for running jobs. After that it asks
-    /// their handlers to stop and returns the jobs to the queue, which does not count as a failure.
+    /// Works until `stop`. Then it claims nothing more and waits up to the grace period for running
+    /// jobs. After that it asks their handlers to stop and returns the jobs to the queue, which
+    /// does not count as a failure.
     ///
     /// If the future is dropped earlier, the jobs wait until their leases expire.
     ///
@@ -72,7 +73,8 @@ async fn dead(lease_keeper: &LeaseKeeper) {
     }
 }
 
-/// Returns waiting jobs to the queue, lets running ones end, and waits until all results are stored.
+/// Returns waiting jobs to the queue, lets running ones end, and waits until all results are
+/// stored.
 async fn shut_down(
     shared: &Arc<Shared>,
     claimer: Claimer,

@@ -89,8 +89,8 @@ pub(super) async fn run(shared: Arc<Shared>, mut ended: mpsc::Receiver<Ended>, c
     closing.give_up.run_until_cancelled(settling).await;
 }
 
-/// Stores a batch of results. If the database rejects it, each result is stored alone, so that one bad result does not affect the
-/// others. The verdict of a locked job is `None`.
+/// Stores a batch of results. If the database rejects it, each result is stored alone, so that one
+/// bad result does not affect the others. The verdict of a locked job is `None`.
 async fn settle(shared: &Shared, batch: &[Ended]) -> Vec<Result<Option<Verdict>, StoreError>> {
     if let Ok(verdicts) = store(shared, batch).await {
         return verdicts.into_iter().map(Ok).collect();
@@ -106,7 +106,8 @@ async fn settle(shared: &Shared, batch: &[Ended]) -> Vec<Result<Option<Verdict>,
     verdicts
 }
 
-/// Stores results, and retries transient errors without a limit. The leases are renewed in the meantime.
+/// Stores results, and retries transient errors without a limit. The leases are renewed in the
+/// meantime.
 async fn store(shared: &Shared, batch: &[Ended]) -> Result<Vec<Option<Verdict>>, StoreError> {
     let settlement = |ended: &Ended| Settlement {
         fence: ended.fence(),

@@ -87,7 +87,8 @@ impl Slot {
         })
     }
 
-    /// Lets other jobs use the resources until the result is dropped. Returns `None` if they already may.
+    /// Lets other jobs use the resources until the result is dropped. Returns `None` if they
+    /// already may.
     pub(crate) fn lend(self: Arc<Self>) -> Option<LentSlot> {
         if self.is_lent.swap(true, Ordering::SeqCst) {
             return None;

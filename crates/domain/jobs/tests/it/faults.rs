@@ -1,4 +1,5 @@
-//! Jobs under faults, with workers in their own processes. Afterwards the end of every job is checked.
+//! Jobs under faults, with workers in their own processes. Afterwards the end of every job is
+//! checked.
 
 mod actions;
 mod check;
@@ -45,7 +46,8 @@ const ON_SQLITE: &[Fault] = &[
     Fault::Killed(2),
 ];
 
-/// Returns the minimum number of jobs, which `STANCHION_JOBS_FAULT_JOBS` can set. One in a hundred is poison.
+/// Returns the minimum number of jobs, which `STANCHION_JOBS_FAULT_JOBS` can set. One in a hundred
+/// is poison.
 fn jobs(default: u64) -> u64 {
     match std::env::var("STANCHION_JOBS_FAULT_JOBS") {
         Ok(jobs) => jobs.parse().expect("STANCHION_JOBS_FAULT_JOBS is a number"),
@@ -53,8 +55,8 @@ fn jobs(default: u64) -> u64 {
     }
 }
 
-/// Injects the faults one after the other while jobs are enqueued and run, and then checks all jobs. The list is repeated if there
-/// are more jobs than the default.
+/// Injects the faults one after the other while jobs are enqueued and run, and then checks all
+/// jobs. The list is repeated if there are more jobs than the default.
 async fn check(setup: Setup, producer: Arc<Producer>, faults: &[Fault], default: u64) {
     let jobs = jobs(default);
     let clock = Clock::system();

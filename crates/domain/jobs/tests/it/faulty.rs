@@ -70,7 +70,8 @@ impl Faults {
 #[derive(Debug)]
 pub(crate) struct Faulty {
     inner: Arc<dyn JobStore>,
-    /// Whether the worker never gets the connection on which it renews its leases, as if its process were paused.
+    /// Whether the worker never gets the connection on which it renews its leases, as if its
+    /// process were paused.
     is_paused: bool,
     pub(crate) faults: Arc<Faults>,
 }

@@ -216,7 +216,8 @@ async fn a_killed_worker_is_replaced_and_its_jobs_finish() {
     fleet.stop().await;
 }
 
-/// Starts a supervisor process with two workers, one of which runs a job of this duration. Returns the ids of the workers.
+/// Starts a supervisor process with two workers, one of which runs a job of this duration. Returns
+/// the ids of the workers.
 async fn supervised(
     subject: &Subject,
     file: &SqliteFile,
@@ -258,7 +259,8 @@ async fn a_stopping_supervisor_lets_its_workers_finish() {
     assert_eq!((job.state, job.attempt), (State::Completed, 1));
 }
 
-/// Runs a fleet of one shell script until `is_enough`, which gets the number of starts and the directory. Returns the metrics.
+/// Runs a fleet of one shell script until `is_enough`, which gets the number of starts and the
+/// directory. Returns the metrics.
 async fn shell(
     script: &'static str,
     stop_timeout: Duration,

@@ -1,8 +1,8 @@
 //! Promises of the queue on both databases.
 #![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
-/// Defines a test for each conformance case, on a fresh database that `$open` creates. `$mark` is an attribute of
-/// each test.
+/// Defines a test for each conformance case, on a fresh database that `$open` creates. `$mark` is
+/// an attribute of each test.
 macro_rules! conformance_tests {
     (#[$mark:meta] $open:path; $($module:ident :: $case:ident),* $(,)?) => {
         $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,4 +1,5 @@
-//! Jobs on PostgreSQL while an old snapshot is open, which keeps the index entries of completed jobs.
+//! Jobs on PostgreSQL while an old snapshot is open, which keeps the index entries of completed
+//! jobs.
 
 use std::cell::Cell;
 use std::io;

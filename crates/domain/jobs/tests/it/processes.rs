@@ -1,5 +1,5 @@
-//! Worker processes for tests. The test binary starts itself again with the name of a single test, which runs the worker. Without
-//! the variables of a worker process, this test does nothing.
+//! Worker processes for tests. The test binary starts itself again with the name of a single test,
+//! which runs the worker. Without the variables of a worker process, this test does nothing.
 
 use stanchion_testkit::Process;
 use tokio::signal::unix::{SignalKind, signal};

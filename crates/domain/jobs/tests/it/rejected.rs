@@ -15,8 +15,8 @@ use crate::worker::bench::queue;
 
 const TEST_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Claims a job of each kind with leases that expire at once. `reject` makes the database reject the return of `bad` jobs, until its
-/// result is dropped.
+/// Claims a job of each kind with leases that expire at once. `reject` makes the database reject
+/// the return of `bad` jobs, until its result is dropped.
 async fn other_jobs_are_rescued<G>(subject: Subject, reject: impl AsyncFnOnce() -> G) {
     let jobs = ["bad", "good", "bad", "good"].map(|kind| {
         let id = JobId(subject.ids.next());
@@ -69,7 +69,8 @@ async fn a_rejected_job_does_not_stop_the_rescue_of_others_on_postgres() {
     other_jobs_are_rescued(subject, reject).await;
 }
 
-/// Another client has locked the records of the inputs, on which the workers of the `bad` jobs may have crashed.
+/// Another client has locked the records of the inputs, on which the workers of the `bad` jobs may
+/// have crashed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn a_locked_row_does_not_stop_the_rescue_of_others_on_postgres() {

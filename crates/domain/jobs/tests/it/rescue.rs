@@ -21,7 +21,8 @@ proptest! {
         let rescue = after_lost_lease(&lost, RescueRules { crashes_to_quarantine, ..RescueRules::default() });
         let to = State::Running.after(rescue.event).unwrap();
         prop_assert_eq!(to.is_final(), rescue.reason.is_some());
-        // A job is given up exactly if it was alone too often, and is poison only if it had started.
+        // A job is given up exactly if it was alone too often, and is poison only if it had
+        // started.
         let is_last = leases == 1 && lone_losses >= u32::from(max_losses);
         prop_assert_eq!(to.is_final(), is_last || cancel_requested);
         prop_assert_eq!(rescue.reason == Some(Reason::Poison), is_last && had_started);

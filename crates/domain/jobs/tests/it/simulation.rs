@@ -1,5 +1,5 @@
-//! Random calls on a queue with concurrency keys and a rate. After each call, the jobs are compared with a model that keeps the rules in
-//! a few lines. Time passes in steps of an hour.
+//! Random calls on a queue with concurrency keys and a rate. After each call, the jobs are compared
+//! with a model that keeps the rules in a few lines. Time passes in steps of an hour.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -24,7 +24,8 @@ const LEASE: Duration = Duration::from_mins(90);
 const TOKENS_PER_HOUR: u32 = 4;
 const BURST: u32 = 3;
 
-/// PostgreSQL's clock cannot be advanced, so everything that it has stored becomes an hour older instead.
+/// PostgreSQL's clock cannot be advanced, so everything that it has stored becomes an hour older
+/// instead.
 const AN_HOUR_OLDER: &str = "
     UPDATE stanchion_jobs.jobs
     SET run_at = CASE WHEN run_at < '3000-01-01Z' THEN run_at - interval '1 hour' ELSE run_at END,

@@ -17,7 +17,8 @@ pub(super) const ROW_LOCKED: &str = "another client has locked the bucket";
 /// Longest wait of a caller for the trial of an open circuit breaker.
 const TRIAL_WAIT: Duration = Duration::from_millis(20);
 
-/// Settings of the circuit breaker of a store. It opens after three failures, because every request may wait for the store.
+/// Settings of the circuit breaker of a store. It opens after three failures, because every request
+/// may wait for the store.
 pub(super) fn breaker_config(reply_within: Duration) -> BreakerConfig {
     BreakerConfig {
         window: 6,
@@ -78,16 +79,18 @@ impl CallQueue {
     /// Waits for the result of an operation.
     ///
     /// # Errors
-    /// Errors of the store, and [`LimiterError::Unavailable`] when the queue is full, the response is late, or the circuit
-    /// breaker is open.
+    /// Errors of the store, and [`LimiterError::Unavailable`] when the queue is full, the response
+    /// is late, or the circuit breaker is open.
     pub(super) async fn call(&self, operation: Operation) -> Reply {
         self.try_again().await?;
         self.guarded(operation).await
     }
 
-    /// Sends an empty call in the background if the circuit breaker is open, and waits briefly for it.
+    /// Sends an empty call in the background if the circuit breaker is open, and waits briefly for
+    /// it.
     ///
-    /// If real calls were the trials, nearly all calls of a quiet server would wait for the timeout.
+    /// If real calls were the trials, nearly all calls of a quiet server would wait for the
+    /// timeout.
     pub(super) async fn try_again(&self) -> Result<(), LimiterError> {
         if self.breaker.state() == State::Closed {
             return Ok(());
@@ -100,7 +103,8 @@ impl CallQueue {
         }
     }
 
-    /// Performs an operation even if the circuit breaker is open, so that an error names the real cause.
+    /// Performs an operation even if the circuit breaker is open, so that an error names the real
+    /// cause.
     #[cfg(feature = "redis")]
     pub(super) async fn probe(&self, operation: Operation) -> Reply {
         // Without checks, an open circuit breaker would never close.
@@ -132,7 +136,8 @@ impl CallQueue {
         let sent = self.calls.try_send(call);
         sent.map_err(|_| unavailable(QUEUE_FULL))?;
         match tokio::time::timeout(self.reply_within, answered).await {
-            // The timer does not notice that the process was suspended. The quarantine of Redis relies on this limit.
+            // The timer does not notice that the process was suspended. The quarantine of Redis
+            // relies on this limit.
             Ok(Ok(reply)) if self.clock.monotonic() < until => reply,
             _ => Err(unavailable("the store did not respond in time")),
         }
@@ -140,8 +145,8 @@ impl CallQueue {
 }
 
 impl WaitingCalls {
-    /// Waits for the next calls; `None` when the queue is closed. Calls whose callers no longer wait are removed, because their
-    /// tokens would be lost.
+    /// Waits for the next calls; `None` when the queue is closed. Calls whose callers no longer
+    /// wait are removed, because their tokens would be lost.
     pub(super) async fn next(&mut self, max_batch_size: usize) -> Option<Vec<PendingCall>> {
         let mut calls = Vec::new();
         if self.calls.recv_many(&mut calls, max_batch_size).await == 0 {

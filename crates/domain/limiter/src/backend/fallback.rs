@@ -108,7 +108,8 @@ impl WithFallback {
         }
     }
 
-    /// Returns this server's share of a limit; `None` if the limit allows everything, and the error if it allows nothing.
+    /// Returns this server's share of a limit; `None` if the limit allows everything, and the error
+    /// if it allows nothing.
     fn share(&self, limit: &Limit, error: &LimiterError) -> Result<Option<Limit>, LimiterError> {
         let fails_open = limit.initial() == Initial::Full;
         match limit.fallback() {
@@ -119,7 +120,8 @@ impl WithFallback {
                 let share = limit.divided(servers, servers.get() - 1);
                 // If that one has no token, the first share has one.
                 let share = share.or_else(|| limit.divided(servers, 0).filter(|_| fails_open));
-                // Other servers may still reach the backend, so a new limit can have spent tokens too.
+                // Other servers may still reach the backend, so a new limit can have spent tokens
+                // too.
                 let initial = match limit.initial() {
                     Initial::Auto => Initial::Empty,
                     initial => initial,
@@ -166,7 +168,8 @@ impl WithFallback {
     }
 }
 
-/// Denies a call with a cost above the burst of its share. The cost is valid, because it fits into the whole limit.
+/// Denies a call with a cost above the burst of its share. The cost is valid, because it fits into
+/// the whole limit.
 fn deny_above_shares(checks: &[Check<'_>], shares: &[Option<Limit>]) -> Option<Vec<Decision>> {
     let deny = |(check, share): (&Check<'_>, &Option<Limit>)| Decision {
         retry_after: match share {

@@ -1,18 +1,22 @@
-//! Buckets that servers share by gossip. Each node decides with the data that it has received so far, and publishes the tokens that
-//! it admits. [`crate::gossip`] has the counters and the bound on the excess.
+//! Buckets that servers share by gossip. Each node decides with the data that it has received so
+//! far, and publishes the tokens that it admits. [`crate::gossip`] has the counters and the bound
+//! on the excess.
 //!
-//! The crate chitchat implements membership and replication: each node has a map of strings, and the others fetch missing entries over UDP.
-//! `contributing/decisions/0018-gossip.md` explains this choice.
+//! The crate chitchat implements membership and replication: each node has a map of strings, and
+//! the others fetch missing entries over UDP. `contributing/decisions/0018-gossip.md` explains this
+//! choice.
 //!
-//! **The protocol is not authenticated.** A client that reaches the port can debit every bucket or pretend to be a node, so the port
-//! belongs on a private network. Keys are sent as hashes.
+//! **The protocol is not authenticated.** A client that reaches the port can debit every bucket or
+//! pretend to be a node, so the port belongs on a private network. Keys are sent as hashes.
 //!
-//! [`Decision::bound`] is (N − 1)·min(B + r·Δ, λ·Δ). N is the number of known nodes, including those that were silent for up to
-//! [`GossipConfig::forget`]. Δ is the largest age of their updates. λ is the rate at which *this* node admitted tokens in the last two
-//! rounds. The bound is an estimate, because other nodes may be unknown or admit more than this one.
+//! [`Decision::bound`] is (N − 1)·min(B + r·Δ, λ·Δ). N is the number of known nodes, including
+//! those that were silent for up to [`GossipConfig::forget`]. Δ is the largest age of their
+//! updates. λ is the rate at which *this* node admitted tokens in the last two rounds. The bound is
+//! an estimate, because other nodes may be unknown or admit more than this one.
 //!
-//! With [`GossipConfig::strict`] the bound is (N − 1)·(B + r·Δ) for the configured age, and exact while no node restarts. A restarted node
-//! has not published its last admissions, and admits tokens again: up to B + 2·r·Δ for each restart.
+//! With [`GossipConfig::strict`] the bound is (N − 1)·(B + r·Δ) for the configured age, and exact
+//! while no node restarts. A restarted node has not published its last admissions, and admits
+//! tokens again: up to B + 2·r·Δ for each restart.
 
 mod message;
 mod state;
@@ -145,7 +149,8 @@ impl GossipConfig {
                 dead_node_grace_period: self.forget,
                 ..FailureDetectorConfig::default()
             },
-            // A node that was disconnected for longer fetches all entries again, which saves memory here.
+            // A node that was disconnected for longer fetches all entries again, which saves memory
+            // here.
             marked_for_deletion_grace_period: self.interval * TOMBSTONE_ROUNDS,
             catchup_callback: None,
             extra_liveness_predicate: None,
@@ -360,7 +365,8 @@ impl Backend for Gossip {
     }
 }
 
-/// The bucket of a postpaid cost or a refund. A retry can reach another node before the news of the first attempt.
+/// The bucket of a postpaid cost or a refund. A retry can reach another node before the news of the
+/// first attempt.
 fn bucket_without_marker(check: &Check<'_>) -> Result<BucketId, LimiterError> {
     match check.id() {
         Some(_) => Err(LimiterError::IdsUnsupported),

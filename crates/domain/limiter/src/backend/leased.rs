@@ -88,7 +88,8 @@ impl fmt::Debug for Leased {
 /// Longest wait for other calls that go to the store.
 const WAIT: Duration = Duration::from_secs(1);
 
-/// Waits for other calls that go to the store. Without the bound, calls would fail one after the other while the store does not respond.
+/// Waits for other calls that go to the store. Without the bound, calls would fail one after the
+/// other while the store does not respond.
 async fn wait<T>(others: impl Future<Output = T>) -> Result<T, LimiterError> {
     let busy =
         |_| LimiterError::Unavailable("other calls are still waiting for the store".to_owned());

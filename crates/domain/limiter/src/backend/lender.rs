@@ -19,7 +19,8 @@ use crate::{Check, Decision, Limit, LimiterError};
 /// while its machine is suspended.
 #[async_trait]
 pub trait Lender: Backend {
-    /// Settles earlier leases and then grants a new one. A repeated request with the same id gets the same lease.
+    /// Settles earlier leases and then grants a new one. A repeated request with the same id gets
+    /// the same lease.
     ///
     /// # Errors
     /// Errors of the backend. If the lease was granted despite the error, its tokens count as
@@ -80,7 +81,8 @@ pub struct LeaseRequest<'a> {
     pub key: &'a str,
     /// Identity of the lease.
     pub id: LeaseId,
-    /// Number of tokens, from 1 to the burst. All are granted or none. A repeated request has the same number.
+    /// Number of tokens, from 1 to the burst. All are granted or none. A repeated request has the
+    /// same number.
     pub tokens: u64,
     /// Lifetime, from [`MIN_LIFETIME`] to [`MAX_LIFETIME`].
     pub lifetime: Duration,

@@ -35,8 +35,8 @@ impl Default for MemoryConfig {
 
 /// Buckets in the memory of one process, on its monotonic clock.
 ///
-/// They are empty at first, so that a restarted process does not grant the bursts again. [`Initial`](crate::Initial) describes the
-/// exceptions.
+/// They are empty at first, so that a restarted process does not grant the bursts again.
+/// [`Initial`](crate::Initial) describes the exceptions.
 #[derive(Debug)]
 pub struct Memory {
     shards: Box<[Mutex<Shard>]>,

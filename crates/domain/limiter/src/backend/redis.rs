@@ -44,7 +44,8 @@ pub use stanchion_redis::RedisAddress;
 #[derive(Debug)]
 pub struct Redis {
     config: RedisConfig,
-    /// One queue and circuit breaker for each hash tag, so that an unavailable node does not block the others.
+    /// One queue and circuit breaker for each hash tag, so that an unavailable node does not block
+    /// the others.
     queues: Vec<CallQueue>,
     seen: Seen,
     tasks: Vec<AbortHandle>,
@@ -57,7 +58,8 @@ impl Redis {
     /// Connects. While Redis is unreachable, calls fail with [`LimiterError::Unavailable`].
     ///
     /// # Errors
-    /// [`LimiterError::Config`] when the configuration is invalid, Redis rejects the credentials, or it is too old.
+    /// [`LimiterError::Config`] when the configuration is invalid, Redis rejects the credentials,
+    /// or it is too old.
     pub async fn connect(
         config: RedisConfig,
         clock: Clock,
@@ -165,7 +167,8 @@ impl Redis {
         }
     }
 
-    /// Hash tag and key of a bucket. The same key of several limits has one hash tag, so that one script run can check them together.
+    /// Hash tag and key of a bucket. The same key of several limits has one hash tag, so that one
+    /// script run can check them together.
     fn bucket(&self, limit: &Limit, key: &str, part: u16) -> (u16, BucketRef) {
         let prefix = &self.config.prefix;
         let name = limit.namespace();
@@ -235,7 +238,8 @@ impl Redis {
         response.decisions(&limits, |limit| self.bound(limit))
     }
 
-    /// Checks one hash tag after the other. After a denial, taken tokens are returned; if this fails, they count as spent.
+    /// Checks one hash tag after the other. After a denial, taken tokens are returned; if this
+    /// fails, they count as spent.
     async fn check_in_turn(
         &self,
         checks: &[Check<'_>],
@@ -313,7 +317,8 @@ impl Drop for Redis {
     }
 }
 
-/// Reports a quarantine as an outage if the fallbacks can admit the call. Otherwise the denial states the time to wait.
+/// Reports a quarantine as an outage if the fallbacks can admit the call. Otherwise the denial
+/// states the time to wait.
 fn fall_back_in_quarantine(response: &Response, limits: &[&Limit]) -> Result<(), LimiterError> {
     if response.is_quarantined
         && limits

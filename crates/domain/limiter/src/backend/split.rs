@@ -44,7 +44,8 @@ impl Split {
         }
     }
 
-    /// Takes the first backend's tokens, and returns them if the second one denies the rest. If that fails, they count as spent.
+    /// Takes the first backend's tokens, and returns them if the second one denies the rest. If
+    /// that fails, they count as spent.
     async fn check_both(&self, checks: &[Check<'_>]) -> Result<Vec<Decision>, LimiterError> {
         all_differ(checks)?;
         let (here, there): (Vec<_>, Vec<_>) =

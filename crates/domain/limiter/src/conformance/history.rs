@@ -3,7 +3,8 @@ use std::time::Duration;
 
 use crate::Limit;
 
-/// Tokens of one bucket that all servers admitted, with their times. They are compared with the limit over every time window.
+/// Tokens of one bucket that all servers admitted, with their times. They are compared with the
+/// limit over every time window.
 #[derive(Debug, Default)]
 pub struct History(Mutex<Vec<Admission>>);
 
@@ -51,8 +52,8 @@ impl History {
         self.admissions().iter().map(|one| one.cost).sum()
     }
 
-    /// Finds the worst window in O(n log n). An admission counts only for windows that contain it completely, so every reported
-    /// excess is real.
+    /// Finds the worst window in O(n log n). An admission counts only for windows that contain it
+    /// completely, so every reported excess is real.
     #[must_use]
     pub fn excess(&self, limit: &Limit) -> Excess {
         let mut all = self.admissions();
@@ -217,7 +218,8 @@ mod tests {
         assert_eq!(slow.excess(&limit).tokens, 0);
     }
 
-    /// Calculates the excess in a simpler way than `History::excess`, by a search of all time windows.
+    /// Calculates the excess in a simpler way than `History::excess`, by a search of all time
+    /// windows.
     fn excess_by_search(history: &History, limit: &Limit) -> u64 {
         let all = history.admissions();
         let windows = all

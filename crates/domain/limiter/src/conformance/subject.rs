@@ -18,7 +18,8 @@ pub type Boxed<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 pub struct Subject {
     /// The backend.
     pub backend: Arc<dyn Backend>,
-    /// The same buckets as seen by another server; the backend itself if it serves one process only.
+    /// The same buckets as seen by another server; the backend itself if it serves one process
+    /// only.
     pub other: Arc<dyn Backend>,
     /// The backend after a restart: with empty buckets, or with all that it has stored.
     pub newborn: Arc<dyn Backend>,
@@ -35,7 +36,8 @@ pub struct Subject {
 pub enum Sharing {
     /// Every server sees the current state.
     Exact,
-    /// Servers receive the admissions of others with a delay. Until then, each server can admit up to the burst.
+    /// Servers receive the admissions of others with a delay. Until then, each server can admit up
+    /// to the burst.
     Late {
         /// Number of servers.
         servers: u64,
@@ -84,7 +86,8 @@ pub(super) fn slow(name: &str, burst: u64) -> Limit {
     Limit::new(name, Rate::new(1, Duration::from_mins(1)), burst).expect("a limit")
 }
 
-/// Takes single tokens until one is denied, or until more than the burst was admitted. Returns their number.
+/// Takes single tokens until one is denied, or until more than the burst was admitted. Returns
+/// their number.
 pub(super) async fn drain(backend: &dyn Backend, limit: &Limit, key: &str) -> u64 {
     let mut given = 0;
     while given <= limit.burst() && check(backend, limit, key, 1).await.allowed {

@@ -69,7 +69,8 @@ pub(super) async fn a_change_applies_from_its_moment(subject: Subject) {
             assert!(!check(&**server, &old, "a", 1000).await.allowed);
         }
         (subject.pass)(before + after).await;
-        // Moments are relative to the current time, because `pass` may move the buckets into the past instead of advancing the clock.
+        // Moments are relative to the current time, because `pass` may move the buckets into the
+        // past instead of advancing the clock.
         let now = subject.clock.now();
         let history = LimitHistory::new(now.saturating_sub(before + after), old.shape());
         let history = history.changed(now.saturating_sub(after), new.shape());

@@ -8,8 +8,8 @@ use crate::{Limit, ServerCount};
 pub const LEAST_CHUNK: u64 = 50;
 /// Largest number of tokens in a lease.
 pub const MAX_CHUNK: u64 = (1 << 48) - 1;
-/// Smallest burst for each server of a limit that is leased. One lease has at most a quarter of a server's part, and a lease of
-/// fewer than [`LEAST_CHUNK`] tokens would save too few calls.
+/// Smallest burst for each server of a limit that is leased. One lease has at most a quarter of a
+/// server's part, and a lease of fewer than [`LEAST_CHUNK`] tokens would save too few calls.
 const LEAST_BURST: u64 = 4 * LEAST_CHUNK;
 
 /// Settings that decide when a server leases tokens, and how many.
@@ -39,7 +39,8 @@ impl Terms {
             && limit.burst() >= LEAST_BURST.saturating_mul(servers.into())
     }
 
-    /// Largest number of tokens in one lease. With two leases each, all servers together hold at most half of the burst.
+    /// Largest number of tokens in one lease. With two leases each, all servers together hold at
+    /// most half of the burst.
     #[must_use]
     pub fn largest(&self, limit: &Limit) -> u64 {
         let largest = limit.burst() / (4 * u64::from(self.servers.get().get()));

@@ -9,8 +9,8 @@ use super::MAX_CHUNK;
 #[derive(Debug, Default)]
 #[repr(align(128))]
 pub struct LeasedTokens {
-    /// Remaining tokens in the lower bits, the number of the lease above them. Numbers repeat after 2^16 leases. A thread that
-    /// slept for so long finds that its lease has expired.
+    /// Remaining tokens in the lower bits, the number of the lease above them. Numbers repeat after
+    /// 2^16 leases. A thread that slept for so long finds that its lease has expired.
     state: AtomicU64,
     /// End of the lease.
     ends_us: AtomicU64,
@@ -72,7 +72,8 @@ impl LeasedTokens {
             if left < cost {
                 return TakeResult::Short;
             }
-            // The end of another lease is written only after the number has changed, and then the exchange fails.
+            // The end of another lease is written only after the number has changed, and then the
+            // exchange fails.
             let ends_us = self.ends_us.load(Ordering::Acquire);
             let next = seen - cost;
             match self

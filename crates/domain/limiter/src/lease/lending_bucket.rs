@@ -52,9 +52,11 @@ impl LendingBucket {
         self.shape = shape;
     }
 
-    /// Moves the bucket and its leases back if its last use lies in the future, and returns whether it did.
+    /// Moves the bucket and its leases back if its last use lies in the future, and returns whether
+    /// it did.
     ///
-    /// The clock has then been set back. Assuming that no time has passed since that use adds no tokens and ends no lease early.
+    /// The clock has then been set back. Assuming that no time has passed since that use adds no
+    /// tokens and ends no lease early.
     pub(crate) fn step_back(&mut self, now_us: u64) -> bool {
         let (_, at_us) = self.bucket.content();
         if at_us <= now_us {
@@ -93,13 +95,15 @@ impl LendingBucket {
         self.with_wait(now_us, cost, asked)
     }
 
-    /// Takes an admitted cost. Two keys of a call can share an overflow bucket, which then goes below zero.
+    /// Takes an admitted cost. Two keys of a call can share an overflow bucket, which then goes
+    /// below zero.
     pub(crate) fn debit(&mut self, shape: Shape, now_us: u64, cost: u64) -> Level {
         self.charge(shape, now_us, cost);
         self.peek(shape, now_us, 0)
     }
 
-    /// Copies an overflow bucket for a key without its own; `None` if it is full, so that it says nothing about the key.
+    /// Copies an overflow bucket for a key without its own; `None` if it is full, so that it says
+    /// nothing about the key.
     pub(crate) fn inherit(
         &self,
         shape: Shape,
@@ -153,7 +157,8 @@ impl LendingBucket {
         self.with_wait(now_us, lease.tokens, asked)
     }
 
-    /// Settles a lease: its unspent tokens return to the bucket. Unknown and expired leases return nothing.
+    /// Settles a lease: its unspent tokens return to the bucket. Unknown and expired leases return
+    /// nothing.
     ///
     /// It takes no [`Shape`], because the caller's may be outdated if the limit changed during the
     /// lease.
@@ -202,9 +207,11 @@ impl LendingBucket {
 #[cfg(feature = "store")]
 const LEASE_BYTES: usize = 32;
 
-/// The form in which a store keeps it: little-endian numbers of 8 bytes, and 32 bytes for each lease.
+/// The form in which a store keeps it: little-endian numbers of 8 bytes, and 32 bytes for each
+/// lease.
 ///
-/// A debt is the identity of a first lease without tokens, so that a bucket without debt needs no field for it.
+/// A debt is the identity of a first lease without tokens, so that a bucket without debt needs no
+/// field for it.
 #[cfg(feature = "store")]
 impl LendingBucket {
     /// Serializes the bucket and its leases for storage.

@@ -5,7 +5,8 @@ use crate::backend::{Epoch, LeaseId, MAX_SETTLED, Settled};
 use crate::bucket::Shape;
 use crate::{Decision, Limit};
 
-/// Longest time for which a refusal is cached, so that a refund or a reset on another server takes effect here.
+/// Longest time for which a refusal is cached, so that a refund or a reset on another server takes
+/// effect here.
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
 /// Manages the leases of one bucket on a server: requests, renewals and returns.
@@ -50,7 +51,8 @@ struct Unanswered {
 #[derive(Clone, Copy, Debug)]
 struct Refusal {
     tokens: u64,
-    /// Number of tokens that the bucket will hold at `held_us`. Only the store knows debts and the leases of other servers.
+    /// Number of tokens that the bucket will hold at `held_us`. Only the store knows debts and the
+    /// leases of other servers.
     asked: u64,
     held_us: u64,
     /// The store is not called again before this moment.
@@ -134,7 +136,8 @@ impl LeaseManager {
         };
         match size {
             Some(size) if size.min(known) >= cost => {
-                // The rest of the current lease is too small for the cost. It is returned, so that the bucket can fill up further.
+                // The rest of the current lease is too small for the cost. It is returned, so that
+                // the bucket can fill up further.
                 self.finish(leased, terms, now_us);
                 Step::Lend(self.order(terms, limit, size.min(known), now_us, id))
             }
@@ -284,7 +287,8 @@ impl LeaseManager {
         self.settlements()
     }
 
-    /// Takes the finished leases for the next request. The store then has their unspent tokens in addition to those of its refusal.
+    /// Takes the finished leases for the next request. The store then has their unspent tokens in
+    /// addition to those of its refusal.
     fn settlements(&mut self) -> Vec<Settled> {
         let count = self.finished.len().min(MAX_SETTLED);
         if let Some(refusal) = &mut self.refusal {
@@ -372,7 +376,8 @@ impl LeaseManager {
         if cost <= has.saturating_add(here) || cost > refusal.asked {
             return None;
         }
-        // The bucket fills no faster than at the rate, so it holds a lower cost at least this much earlier.
+        // The bucket fills no faster than at the rate, so it holds a lower cost at least this much
+        // earlier.
         let earlier_us = (refusal.asked - cost).saturating_mul(shape.units_per_token())
             / shape.units_per_micro();
         let until_us = refusal

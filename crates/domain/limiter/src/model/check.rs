@@ -5,7 +5,8 @@ use crate::LimiterError;
 
 /// Maximum length of a bucket key, in bytes.
 pub const MAX_KEY: usize = 256;
-/// Time for which a backend remembers the id of a postpaid cost or a refund; see [`Check::with_id`].
+/// Time for which a backend remembers the id of a postpaid cost or a refund; see
+/// [`Check::with_id`].
 pub const RETRY_WINDOW: Duration = Duration::from_mins(15);
 /// Postpaid cost that leaves every bucket with its largest debt. Its refund is a reset.
 pub(crate) const MAX_COST: u64 = 1 << 53;
@@ -22,11 +23,12 @@ pub struct Check<'a> {
 }
 
 impl<'a> Check<'a> {
-    /// Creates a check for `cost` tokens of the bucket of `key`. A cost of 0 takes nothing and reads the state.
+    /// Creates a check for `cost` tokens of the bucket of `key`. A cost of 0 takes nothing and
+    /// reads the state.
     ///
     /// # Errors
-    /// [`LimiterError::InvalidKey`] when the key is empty or too long, [`LimiterError::CostAboveBurst`] when the cost
-    /// is higher than the burst.
+    /// [`LimiterError::InvalidKey`] when the key is empty or too long,
+    /// [`LimiterError::CostAboveBurst`] when the cost is higher than the burst.
     pub fn new(limit: &'a Limit, key: &'a str, cost: u64) -> Result<Self, LimiterError> {
         if key.is_empty() || key.len() > MAX_KEY {
             return Err(LimiterError::InvalidKey);
@@ -83,8 +85,9 @@ impl<'a> Check<'a> {
         Ok(Self { id, ..self })
     }
 
-    /// Asks the database to record the tokens that this check takes, so that they can be given back. [`Decision::has_receipt`] says
-    /// whether it did. Postpaid costs and other backends get no receipt.
+    /// Asks the database to record the tokens that this check takes, so that they can be given
+    /// back. [`Decision::has_receipt`] says whether it did. Postpaid costs and other backends get
+    /// no receipt.
     ///
     /// [`Limiter::return_tokens`](crate::Limiter::return_tokens) then gives back exactly the
     /// recorded tokens.

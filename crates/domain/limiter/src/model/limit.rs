@@ -138,7 +138,8 @@ impl Limit {
         self
     }
 
-    /// The same limit with other buckets, one set for each `label`. A label is short and has no colon.
+    /// The same limit with other buckets, one set for each `label`. A label is short and has no
+    /// colon.
     #[must_use]
     pub(crate) fn with_own_buckets(mut self, label: impl fmt::Display) -> Self {
         self.namespace = LimitName(format!("{}#{label}", self.namespace).into());
@@ -156,7 +157,8 @@ impl Limit {
         (self.initial() == Initial::Full).then(|| strict().with_own_buckets("strict"))
     }
 
-    /// The limit of one key with another rate and burst from the moment `since`. The key keeps its bucket.
+    /// The limit of one key with another rate and burst from the moment `since`. The key keeps its
+    /// bucket.
     #[cfg(feature = "store")]
     pub(crate) fn overridden(&self, by: &Self, since: crate::Timestamp) -> Self {
         let burst = u16::try_from(by.burst()).ok().and_then(NonZeroU16::new);

@@ -87,7 +87,8 @@ impl Quota {
             Period::Day => today.series(1.day()),
             Period::Month => today.first_of_month().series(1.month()),
         };
-        // A period begins at its first midnight. If daylight saving time then turns the date back, the new period goes on.
+        // A period begins at its first midnight. If daylight saving time then turns the date back,
+        // the new period goes on.
         first_days
             .filter_map(|day| self.zone.to_timestamp(day.into()).ok())
             .find(|start| *start > now)

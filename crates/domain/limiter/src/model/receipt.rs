@@ -9,7 +9,8 @@ use crate::LimiterError;
 /// Time after a check during which its [`Receipt`] can be used to give the tokens back.
 pub const RECEIPT_LIFETIME: Duration = Duration::from_mins(1);
 
-/// A random number with which the caller of a check can give its tokens back; see [`Check::with_receipt`](crate::Check::with_receipt).
+/// A random number with which the caller of a check can give its tokens back; see
+/// [`Check::with_receipt`](crate::Check::with_receipt).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Receipt([u8; 16]);
 

@@ -21,8 +21,8 @@ pub(crate) fn buckets(count: usize) {
     gauge!("stanchion_limiter_gossip_buckets").set(number(count));
 }
 
-/// `stanchion_limiter_gossip_bound_tokens`: largest number of tokens that could be admitted beyond a limit, over the
-/// buckets that were used since the last round.
+/// `stanchion_limiter_gossip_bound_tokens`: largest number of tokens that could be admitted beyond
+/// a limit, over the buckets that were used since the last round.
 pub(crate) fn bound(limit: &str, tokens: u64) {
     let tokens = number(usize::try_from(tokens).unwrap_or(usize::MAX));
     gauge!("stanchion_limiter_gossip_bound_tokens", "limit" => limit.to_owned()).set(tokens);

@@ -227,7 +227,8 @@ impl DurableBuckets {
         }
     }
 
-    /// Uses up a receipt, and returns the tokens that its bucket gets back; `None` if it is unknown or too old.
+    /// Uses up a receipt, and returns the tokens that its bucket gets back; `None` if it is unknown
+    /// or too old.
     fn redeem(&mut self, now_us: u64, bucket: &BucketRef, receipt: &str) -> Option<u64> {
         let period_end_us = self.period_end_us(now_us, bucket);
         let Some(Row::Receipt(record)) = self.loaded.get_mut(receipt) else {
@@ -296,8 +297,9 @@ impl DurableBuckets {
         cost
     }
 
-    /// Applies the changes of the clock and of the limit. They are stored also for a denied call: a bucket does not fill while its
-    /// time is in the future, and the row of a lowered limit must live longer.
+    /// Applies the changes of the clock and of the limit. They are stored also for a denied call: a
+    /// bucket does not fill while its time is in the future, and the row of a lowered limit must
+    /// live longer.
     fn follow(&mut self, now_us: u64, bucket: &BucketRef, key: &str) {
         let Some(known) = self.token_bucket(key) else {
             return;

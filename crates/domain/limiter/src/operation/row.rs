@@ -32,13 +32,16 @@ mod stored {
 
     const USAGE: u64 = 1;
     const RECEIPT: u64 = 2;
-    /// Shortest time for which the row of a full bucket is kept. An open transaction with an earlier time may still need it.
+    /// Shortest time for which the row of a full bucket is kept. An open transaction with an
+    /// earlier time may still need it.
     const KEEP_FULL: Duration = Duration::from_mins(1);
-    /// Time for which a quota's usage is kept after its period, in case the clock is set back into that period.
+    /// Time for which a quota's usage is kept after its period, in case the clock is set back into
+    /// that period.
     const KEEP_USAGE: Duration = Duration::from_hours(7 * 24);
 
-    /// The form in which a store keeps it. Like a bucket, the other kinds have five little-endian numbers of 8 bytes. The first one is
-    /// zero, which no bucket has, and the second one is the kind.
+    /// The form in which a store keeps it. Like a bucket, the other kinds have five little-endian
+    /// numbers of 8 bytes. The first one is zero, which no bucket has, and the second one is the
+    /// kind.
     impl Row {
         /// Serializes the row for storage.
         #[must_use]

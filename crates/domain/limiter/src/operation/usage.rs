@@ -17,8 +17,8 @@ pub struct Usage {
 impl Usage {
     /// Returns the usage that counts at a moment, given the stored one.
     ///
-    /// The period only moves forward. If the clock is set back over midnight, calls go on paying from the later period, because the
-    /// earlier one has been granted already.
+    /// The period only moves forward. If the clock is set back over midnight, calls go on paying
+    /// from the later period, because the earlier one has been granted already.
     pub(super) fn at(now_us: u64, quota: &Quota, stored: Option<Self>) -> Self {
         match stored {
             Some(usage) if now_us < usage.period_end_us => usage,

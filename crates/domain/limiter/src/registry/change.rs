@@ -1,4 +1,5 @@
-//! Changes of stored limits. Each one locks the row of the revision first, so they happen one after another.
+//! Changes of stored limits. Each one locks the row of the revision first, so they happen one after
+//! another.
 
 use stanchion_store::feed::{Change, Kind, append};
 use stanchion_store::query::Query;
@@ -89,7 +90,8 @@ impl LimitChange {
         if old_quota.is_some() && old_quota != limit.quota() {
             return Err(RegistryError::QuotaChanged);
         }
-        // Any application could run up debts while the limit was for checks. Without its history, the limit gets new buckets.
+        // Any application could run up debts while the limit was for checks. Without its history,
+        // the limit gets new buckets.
         if placement.is_some() && old.as_ref().is_some_and(|old| old.placement.is_none()) {
             let delete = self.query("limit_delete", DELETE_HISTORY);
             delete.run_in(&mut self.tx, |_| Ok(())).await?;
@@ -138,7 +140,8 @@ impl LimitChange {
         Ok(self.commit(Kind::Deleted).await?)
     }
 
-    /// Gives a key the rate and burst of `by`, or removes its override. A fixed limit has no row, but can have overrides.
+    /// Gives a key the rate and burst of `by`, or removes its override. A fixed limit has no row,
+    /// but can have overrides.
     pub(super) async fn set_override(
         mut self,
         key: &str,
@@ -180,7 +183,8 @@ impl LimitChange {
         only(count.await?)
     }
 
-    /// Counts the other limits with a placement. The table has at most [`MAX_STORED`] rows, so it needs no index.
+    /// Counts the other limits with a placement. The table has at most [`MAX_STORED`] rows, so it
+    /// needs no index.
     async fn others_placed(&mut self) -> Result<usize, StoreError> {
         let sql =
             "SELECT name FROM stanchion_limiter.limits WHERE placement IS NOT NULL AND name <> $1";

@@ -1,4 +1,5 @@
-//! Histories of limits. A server records a version before it uses it, unless the database is a standby.
+//! Histories of limits. A server records a version before it uses it, unless the database is a
+//! standby.
 
 use std::collections::HashMap;
 
@@ -8,7 +9,8 @@ use stanchion_store::{Store, StoreError};
 
 use crate::{Limit, LimitHistory};
 
-/// Records new and changed limits, and returns all with their histories. Each limit comes with the start of its version.
+/// Records new and changed limits, and returns all with their histories. Each limit comes with the
+/// start of its version.
 pub(super) async fn attach(
     store: &Store,
     limits: Vec<(Limit, Timestamp)>,
@@ -29,7 +31,8 @@ pub(super) async fn attach(
         };
         if let Some(new) = new.map(|new| new.to_string()) {
             match record(store, name, new, text.clone()).await {
-                // Without the version, a backend grants no additional tokens. The reload after the promotion records it.
+                // Without the version, a backend grants no additional tokens. The reload after the
+                // promotion records it.
                 Err(StoreError::ReadOnly(_)) => {}
                 recorded => text = recorded?,
             }
@@ -39,7 +42,8 @@ pub(super) async fn attach(
     Ok(attached)
 }
 
-/// Replaces the history `old`, unless another server has written the row since it was read. Returns the stored history.
+/// Replaces the history `old`, unless another server has written the row since it was read. Returns
+/// the stored history.
 async fn record(
     store: &Store,
     name: String,

@@ -21,7 +21,8 @@ pub const MAX_OVERRIDES: i64 = 10_000;
 /// plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Override {
-    /// Name of the limit, with the rate and burst of the key. The other settings are those of the overridden limit.
+    /// Name of the limit, with the rate and burst of the key. The other settings are those of the
+    /// overridden limit.
     pub limit: Limit,
     /// Key of the bucket.
     pub key: String,

@@ -1,7 +1,8 @@
 //! Stored limits that a server applies to its own requests.
 //!
-//! A *placement* says which requests a limit covers. Only the server knows its routes and callers, so the registry stores the placement
-//! as a text that it never reads, and hands it back after each reload.
+//! A *placement* says which requests a limit covers. Only the server knows its routes and callers,
+//! so the registry stores the placement as a text that it never reads, and hands it back after each
+//! reload.
 
 use std::fmt;
 use std::sync::Arc;
@@ -18,7 +19,8 @@ pub type Placed = (Arc<Limit>, String);
 pub struct Placing {
     /// Largest number of stored limits with a placement.
     pub max: usize,
-    /// Decides whether each server [keeps the buckets](Limit::kept_locally) of such a limit for itself.
+    /// Decides whether each server [keeps the buckets](Limit::kept_locally) of such a limit for
+    /// itself.
     pub is_local: Box<dyn Fn(&Limit) -> bool + Send + Sync>,
     /// Receives all such limits after each reload, sorted by name.
     pub apply: Box<dyn Fn(Vec<Placed>) + Send + Sync>,

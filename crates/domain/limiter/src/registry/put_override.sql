@@ -1,4 +1,5 @@
--- Changes nothing if there are $6 other overrides. On PostgreSQL, now() would be the time before the wait for earlier changes.
+-- Changes nothing if there are $6 other overrides. On PostgreSQL, now() would be the time before
+-- the wait for earlier changes.
 INSERT INTO stanchion_limiter.overrides (name, key, tokens, period_us, burst, updated_at)
 SELECT $1, $2, $3, $4, $5, clock_timestamp()
 WHERE (SELECT count(*) FROM stanchion_limiter.overrides WHERE name <> $1 OR key <> $2) < $6

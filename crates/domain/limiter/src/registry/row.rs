@@ -48,7 +48,8 @@ pub(super) fn stored(row: &Row<'_>) -> Result<Stored, StoreError> {
     })
 }
 
-/// Skips a row that was edited into an invalid state, which would otherwise keep every server from starting.
+/// Skips a row that was edited into an invalid state, which would otherwise keep every server from
+/// starting.
 pub(super) fn skip_invalid<T>(row: Result<T, StoreError>) -> Result<Option<T>, StoreError> {
     match row {
         Err(error @ StoreError::Corrupt(_)) => {

@@ -10,9 +10,11 @@ use crate::{Limit, OwnedCheck};
 /// Key of the bucket that all requests without an address share.
 const UNKNOWN: &str = "unknown";
 
-/// An [`Extract`] with one bucket for each IPv4 address or IPv6 network. Each request costs one token.
+/// An [`Extract`] with one bucket for each IPv4 address or IPv6 network. Each request costs one
+/// token.
 ///
-/// Requests without an address share one bucket, so that a missing address does not turn the limit off.
+/// Requests without an address share one bucket, so that a missing address does not turn the limit
+/// off.
 #[derive(Clone, Debug)]
 pub struct PerClient<F> {
     limit: Arc<Limit>,
@@ -21,8 +23,9 @@ pub struct PerClient<F> {
 }
 
 impl<F> PerClient<F> {
-    /// Applies `limit` to each client. `address` reads the client address of a request, such as `ConnectInfo` of axum or
-    /// `TcpConnectInfo` of tonic. Behind a proxy, read only a header that the proxy overwrites, because clients can forge the others.
+    /// Applies `limit` to each client. `address` reads the client address of a request, such as
+    /// `ConnectInfo` of axum or `TcpConnectInfo` of tonic. Behind a proxy, read only a header that
+    /// the proxy overwrites, because clients can forge the others.
     pub fn new(limit: impl Into<Arc<Limit>>, address: F) -> Self {
         Self {
             limit: limit.into(),
@@ -31,7 +34,8 @@ impl<F> PerClient<F> {
         }
     }
 
-    /// Sets the number of leading bits that identify the client in an IPv6 address, usually 48 to 64; default 64.
+    /// Sets the number of leading bits that identify the client in an IPv6 address, usually 48 to
+    /// 64; default 64.
     #[must_use]
     pub fn with_ipv6_prefix(self, ipv6_prefix: u8) -> Self {
         Self {

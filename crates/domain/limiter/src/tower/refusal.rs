@@ -7,7 +7,8 @@ use crate::LimiterError;
 const GRPC_STATUS: HeaderName = HeaderName::from_static("grpc-status");
 const GRPC: HeaderValue = HeaderValue::from_static("application/grpc");
 
-/// Response to a request that is not forwarded: an HTTP status, or a gRPC status in the headers. The body is empty.
+/// Response to a request that is not forwarded: an HTTP status, or a gRPC status in the headers.
+/// The body is empty.
 pub(super) fn respond<B, R: Default>(request: &Request<B>, refusal: Refusal) -> Response<R> {
     let mut response = Response::new(R::default());
     let (status, grpc_status) = statuses(&refusal);
@@ -38,8 +39,8 @@ pub(super) fn respond<B, R: Default>(request: &Request<B>, refusal: Refusal) -> 
     response
 }
 
-/// Status codes for HTTP and gRPC. An invalid key or cost is the client's error; other invalid checks are errors of this
-/// application.
+/// Status codes for HTTP and gRPC. An invalid key or cost is the client's error; other invalid
+/// checks are errors of this application.
 fn statuses(refusal: &Refusal) -> (StatusCode, u16) {
     match refusal {
         Refusal::Limits(_) => (StatusCode::TOO_MANY_REQUESTS, 8),

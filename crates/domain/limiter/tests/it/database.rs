@@ -212,7 +212,8 @@ async fn drain(server: Leased, limit: Limit, history: Arc<History>) {
     }
 }
 
-/// The second half loses the transactions of the first, like a failover to a replica that has received none of them.
+/// The second half loses the transactions of the first, like a failover to a replica that has
+/// received none of them.
 async fn two_servers_admit_the_limit_and_a_lost_transaction_one_burst_more(database: TestDatabase) {
     let stores = [store(&database.url()).await, store(&database.url()).await];
     let count = ServerCount::new(NonZeroU16::new(2).expect("not zero"));

@@ -210,7 +210,8 @@ async fn each_limit_has_its_own_fallback_during_an_outage() {
     assert!(try_check(&backend, &limit(9), "key", 1).await.is_err());
     let allowed = check(&backend, &open, "key", 9).await;
     assert_eq!((allowed.allowed, allowed.bound), (true, u64::MAX));
-    // The share of one of four servers is empty at first, and fills at a quarter of the rate to a quarter of the burst.
+    // The share of one of four servers is empty at first, and fills at a quarter of the rate to a
+    // quarter of the burst.
     assert!(!allows(&backend, &share, "key").await);
     hand.advance(Duration::from_secs(100));
     let taken = check(&backend, &share, "key", 2).await;

@@ -103,7 +103,8 @@ async fn gossip_conforms() {
     examine(CASES, subject).await;
 }
 
-/// Admissions of a node, the largest age of its data about other nodes, and the largest stated bound.
+/// Admissions of a node, the largest age of its data about other nodes, and the largest stated
+/// bound.
 #[derive(Default)]
 struct Driven {
     admissions: Vec<Admission>,
@@ -261,7 +262,8 @@ async fn all_nodes_count_the_admissions_of_both_sides_after_a_partition() {
     for node in &cluster.nodes {
         assert_eq!(left(&**node, &limit, "k").await, 0);
     }
-    // Both sides admitted 17 tokens, which is a debt of 7. After nine minutes, two tokens are available.
+    // Both sides admitted 17 tokens, which is a debt of 7. After nine minutes, two tokens are
+    // available.
     hand.advance(Duration::from_mins(9));
     for node in &cluster.nodes {
         assert_eq!(left(&**node, &limit, "k").await, 2);
@@ -309,7 +311,8 @@ async fn full_buckets_are_removed_and_counted_from_zero_again() {
         synchronize(cluster.nodes.clone()).await;
         assert_eq!(left(&*cluster.nodes[1], &limit, "k").await, 0);
         hand.advance(Duration::from_secs(11));
-        // The counter is deleted after 10 rounds. The bucket is removed when both nodes have received the deletion.
+        // The counter is deleted after 10 rounds. The bucket is removed when both nodes have
+        // received the deletion.
         for _ in 0..13 {
             synchronize(cluster.nodes.clone()).await;
         }

@@ -6,7 +6,8 @@ use proptest::prelude::*;
 use stanchion_limiter::Rate;
 use stanchion_limiter::bucket::{Bucket, Shape};
 
-/// The definition: a call is allowed if no time window that ends with it contains more than the burst and the tokens of the rate.
+/// The definition: a call is allowed if no time window that ends with it contains more than the
+/// burst and the tokens of the rate.
 struct Model {
     rate: Rate,
     burst: u64,
@@ -15,7 +16,8 @@ struct Model {
 }
 
 impl Model {
-    /// Whether `cost` fits into every window that ends now: `sum × period ≤ burst × period + tokens × time`.
+    /// Whether `cost` fits into every window that ends now:
+    /// `sum × period ≤ burst × period + tokens × time`.
     fn fits(&self, now_us: u64, cost: u64) -> bool {
         let period_us = self.rate.period().as_micros();
         let mut sum = u128::from(cost);

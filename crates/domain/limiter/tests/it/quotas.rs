@@ -1,4 +1,5 @@
-//! Quotas and receipts in the database. The simulation in `dev/sim` covers the calendar and the clock.
+//! Quotas and receipts in the database. The simulation in `dev/sim` covers the calendar and the
+//! clock.
 
 use std::sync::Arc;
 use std::time::Duration;

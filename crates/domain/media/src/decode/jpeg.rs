@@ -25,7 +25,8 @@ pub(super) fn decode(
                     let profile = decoder.icc_profile();
                     return Ok(Decoded { raster, profile });
                 }
-                // libjpeg-turbo also fails for warnings, such as stray bytes. Unless pixels are missing, the other decoder decides.
+                // libjpeg-turbo also fails for warnings, such as stray bytes. Unless pixels are
+                // missing, the other decoder decides.
                 Err(MediaError::Malformed { reason, .. })
                     if !reason.to_lowercase().contains("premature end") => {}
                 Err(error) => return Err(error),
@@ -61,8 +62,8 @@ fn set_scale(
     let wanted = scale::scaled(probed.stored(), divisor);
     let width = u16::try_from(wanted.width)
         .map_err(|_long| MediaError::malformed(Format::Jpeg, "a side is too long"))?;
-    // The decoder chooses the smallest scale at which the width or the height reaches its requested value. Only the width matters
-    // here, so the requested height is out of reach.
+    // The decoder chooses the smallest scale at which the width or the height reaches its requested
+    // value. Only the width matters here, so the requested height is out of reach.
     let (width, height) = decoder.scale(width, u16::MAX).map_err(decode_error)?;
     Ok(Size {
         width: width.into(),

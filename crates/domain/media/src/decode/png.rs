@@ -55,7 +55,8 @@ pub(super) fn decode(
     Ok(Decoded { raster, profile })
 }
 
-/// Adds a missing end after the last complete chunk, because the decoder reads the start of the chunk after the pixels.
+/// Adds a missing end after the last complete chunk, because the decoder reads the start of the
+/// chunk after the pixels.
 fn with_end(bytes: &[u8]) -> Cow<'_, [u8]> {
     let mut rest = bytes.get(8..).unwrap_or_default();
     while let Some((length, chunk)) = rest.split_first_chunk() {

@@ -58,7 +58,8 @@ impl ImageBuffer for Averaged<'_> {
         let end = start + usize::from(self.width);
         blue.resize(end, 0);
         red.resize(end, 0);
-        // The encoder reads the colors of the first of two rows. It repeats the last row of an image with an odd height.
+        // The encoder reads the colors of the first of two rows. It repeats the last row of an
+        // image with an odd height.
         if y.is_multiple_of(2) || y + 1 == self.height {
             let upper = self.row(y & !1);
             let lower = self.row((y | 1).min(self.height - 1));

@@ -71,7 +71,8 @@ impl Channels {
 /// Part of an image that is available for a probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Extent {
-    /// The beginning. The probe cannot check the end and the number of frames, and in some formats the orientation.
+    /// The beginning. The probe cannot check the end and the number of frames, and in some formats
+    /// the orientation.
     Prefix,
     /// The complete image.
     Whole,

@@ -7,7 +7,8 @@ use crate::{ContentHash, Encoding, Recipe, Rendition};
 pub struct RenderTask {
     /// Hash of the original.
     pub original: ContentHash,
-    /// Encoding of the renditions. Each encoding has its own job, because WebP takes much longer than JPEG and is less urgent.
+    /// Encoding of the renditions. Each encoding has its own job, because WebP takes much longer
+    /// than JPEG and is less urgent.
     pub encoding: Encoding,
     /// Sizes and qualities of the renditions.
     pub recipe: Recipe,

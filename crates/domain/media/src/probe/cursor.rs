@@ -2,7 +2,8 @@ use crate::{Extent, Format, MediaError};
 
 /// Position in the bytes of an image.
 ///
-/// A read after the end returns [`MediaError::PrefixTooShort`] for a prefix and [`MediaError::Truncated`] for a whole image.
+/// A read after the end returns [`MediaError::PrefixTooShort`] for a prefix and
+/// [`MediaError::Truncated`] for a whole image.
 #[derive(Clone, Copy)]
 pub(super) struct Cursor<'a> {
     bytes: &'a [u8],

@@ -3,7 +3,8 @@ use crate::Orientation;
 const ORIENTATION: u16 = 0x0112;
 const SHORT: u16 = 3;
 
-/// Returns the orientation in a block of EXIF, or [`Orientation::Upright`] if the block is invalid or has none.
+/// Returns the orientation in a block of EXIF, or [`Orientation::Upright`] if the block is invalid
+/// or has none.
 pub(super) fn orientation(block: &[u8]) -> Orientation {
     let tiff = block.strip_prefix(b"Exif\0\0").unwrap_or(block);
     tag(tiff)

@@ -83,7 +83,8 @@ fn block(
     }
 }
 
-/// Reads the descriptor of a frame and returns its flags. The canvas grows to contain the first frame.
+/// Reads the descriptor of a frame and returns its flags. The canvas grows to contain the first
+/// frame.
 fn image(cursor: &mut Cursor<'_>, canvas: &mut Size, first: bool) -> Result<u8, MediaError> {
     let mut side = || Ok::<u32, MediaError>(cursor.le16()?.into());
     let left = side()?;

@@ -19,8 +19,8 @@ const ADOBE: u8 = 0xee;
 
 /// Cost of visiting a block in a scan, relative to that of decoding one of its 64 coefficients.
 const BLOCK_COST: u64 = 8;
-/// Maximum cost of all scans, multiplied by the pixels. A baseline color image costs 216, which allows 237 megapixels. The 18 scans that
-/// libjpeg writes for CMYK cost 956, which allows 53.
+/// Maximum cost of all scans, multiplied by the pixels. A baseline color image costs 216, which
+/// allows 237 megapixels. The 18 scans that libjpeg writes for CMYK cost 956, which allows 53.
 const MAX_SCAN_COST: u64 = 51_200_000_000;
 
 #[derive(Default)]
@@ -75,8 +75,8 @@ pub(super) fn read(cursor: Cursor<'_>, limits: &ImageLimits) -> Result<Header, M
     })
 }
 
-/// Returns the color space that the markers declare for three components. As in libjpeg, JFIF precedes the marker of Adobe, and
-/// both precede the ids of the components.
+/// Returns the color space that the markers declare for three components. As in libjpeg, JFIF
+/// precedes the marker of Adobe, and both precede the ids of the components.
 pub(crate) fn color_transform(bytes: &[u8]) -> Option<ColorTransform> {
     let cursor = Cursor::new(bytes, Extent::Prefix, Format::Jpeg);
     // The probe has applied the configured limits.
@@ -118,7 +118,8 @@ fn read_segments(mut cursor: Cursor<'_>, limits: &ImageLimits) -> Result<Segment
     Ok(segments)
 }
 
-/// Returns the next marker. Encoded pixels are skipped, and so are stray bytes, which some cameras write between segments.
+/// Returns the next marker. Encoded pixels are skipped, and so are stray bytes, which some cameras
+/// write between segments.
 fn marker(cursor: &mut Cursor<'_>) -> Result<u8, MediaError> {
     loop {
         cursor.skip_past(0xff)?;
@@ -227,8 +228,9 @@ impl Frame {
         })
     }
 
-    /// Estimates the CPU time for each block from the header of a scan. The length of a scan is no bound, because a few bytes can stand
-    /// for all blocks, and decoders fill up a short scan with zeros.
+    /// Estimates the CPU time for each block from the header of a scan. The length of a scan is no
+    /// bound, because a few bytes can stand for all blocks, and decoders fill up a short scan with
+    /// zeros.
     fn scan_cost(&self, header: &[u8]) -> u64 {
         let coefficients = match header {
             [.., first, last, _bits] if self.progressive => last.saturating_sub(*first).min(63) + 1,
@@ -258,7 +260,8 @@ impl Frame {
         blocks * 64
     }
 
-    /// Returns the smallest possible file size of a sequential image: two bits for each complete block.
+    /// Returns the smallest possible file size of a sequential image: two bits for each complete
+    /// block.
     fn least_bytes(&self) -> u64 {
         let (largest_h, largest_v) = self.largest();
         let blocks = |length: u32, factor: u64, largest: u64| {

@@ -2,7 +2,8 @@
 
 use crate::{Format, ImageInfo, Recipe, scale};
 
-/// Memory that does not depend on the size of the image: tables of decoders and encoders, and a color profile.
+/// Memory that does not depend on the size of the image: tables of decoders and encoders, and a
+/// color profile.
 const FIXED_BYTES: u64 = 12_000_000;
 /// Memory of an encoder for each pixel. Noise needs the most.
 const ENCODER_BYTES: u64 = 20;
@@ -11,7 +12,8 @@ const ALPHA_ENCODER_BYTES: u64 = 44;
 
 /// Memory of a decoder, in addition to its output.
 pub(super) enum DecoderMemory {
-    /// Components of a JPEG. `bytes` is their size at full scale. A progressive image also needs its coefficients.
+    /// Components of a JPEG. `bytes` is their size at full scale. A progressive image also needs
+    /// its coefficients.
     Planes { bytes: u64, coefficients: bool },
     /// A few rows.
     Row,
@@ -19,7 +21,8 @@ pub(super) enum DecoderMemory {
     Pixels(u64),
 }
 
-/// Returns the upper bound in bytes: the original and the largest step. It never falls when an image is enlarged.
+/// Returns the upper bound in bytes: the original and the largest step. It never falls when an
+/// image is enlarged.
 pub(super) fn needed(
     probed: &ImageInfo,
     decoder: &DecoderMemory,
@@ -56,7 +59,8 @@ pub(super) fn needed(
     // A color profile and a turn each write a copy.
     let converting = base * colors + decoded.max(base * colors);
 
-    // The filter resizes one direction after the other. It multiplies colors with their opacity in a copy.
+    // The filter resizes one direction after the other. It multiplies colors with their opacity in
+    // a copy.
     let filtered = base.saturating_mul(rendition).isqrt() + if has_alpha { base } else { 0 };
     let resizing = filtered * colors;
     let rendering = (base + rendition) * colors + resizing.max(rendition * encoder);

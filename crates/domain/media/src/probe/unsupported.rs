@@ -20,7 +20,8 @@ const SIGNATURES: [(&[u8], &str); 13] = [
     (b"PK\x03\x04", "ZIP"),
 ];
 
-/// Returns the error for a file that is not JPEG, PNG, WebP or GIF. It names the format if it is known.
+/// Returns the error for a file that is not JPEG, PNG, WebP or GIF. It names the format if it is
+/// known.
 pub(super) fn error(bytes: &[u8]) -> MediaError {
     let container = (bytes.get(4..8) == Some(b"ftyp")).then(|| container_name(bytes));
     let known = SIGNATURES
@@ -33,7 +34,8 @@ pub(super) fn error(bytes: &[u8]) -> MediaError {
     }
 }
 
-/// Returns the name of a format that is based on the ISO media file format. Its brands tell which one it is.
+/// Returns the name of a format that is based on the ISO media file format. Its brands tell which
+/// one it is.
 fn container_name(bytes: &[u8]) -> &'static str {
     let brands = bytes.get(8..bytes.len().min(64)).unwrap_or_default();
     let has = |names: &[&[u8; 4]]| {

@@ -6,7 +6,8 @@ use crate::{Channels, Format, ImageLimits, MediaError, Orientation, Size};
 const ANIMATED: u8 = 0x02;
 const ALPHA: u8 = 0x10;
 
-/// Memory of the decoder for each pixel of a still image: luma, chroma, opacity and colors. Lossless colors are kept twice.
+/// Memory of the decoder for each pixel of a still image: luma, chroma, opacity and colors.
+/// Lossless colors are kept twice.
 const STILL_BYTES: u64 = 7;
 
 /// Memory of the decoder for each pixel of an animation, which also needs its canvas and its frame.
@@ -175,7 +176,8 @@ impl Chunks {
         Ok(())
     }
 
-    /// Rejects encoded pixels with another size than the header, because the decoder would use their size.
+    /// Rejects encoded pixels with another size than the header, because the decoder would use
+    /// their size.
     fn check_pixels(
         &mut self,
         cursor: &Cursor<'_>,

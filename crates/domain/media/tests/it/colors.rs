@@ -16,7 +16,8 @@ fn rendered(color: [u8; 3], profile: &[u8]) -> Vec<u8> {
 #[test]
 fn display_p3_is_converted_to_srgb() {
     let profile = ColorProfile::new_display_p3().encode().unwrap();
-    // A medium orange, converted with the matrices of both color spaces. Their transfer functions are equal.
+    // A medium orange, converted with the matrices of both color spaces. Their transfer functions
+    // are equal.
     assert_near(&rendered([200, 120, 60], &profile), &[212, 117, 45], 4);
     assert_near(&rendered([128, 128, 128], &profile), &[128, 128, 128], 4);
 }

@@ -167,7 +167,8 @@ fn the_estimate_is_close_to_the_peak_of_the_most_demanding_content() {
     }
 }
 
-/// Returns the beginning of an image of this size in each format, with the features that need the most memory.
+/// Returns the beginning of an image of this size in each format, with the features that need the
+/// most memory.
 fn headers(width: u16, height: u16) -> Vec<Vec<u8>> {
     let jpeg = |marker, count: u8| {
         let frame = [0xff, 0xd8, 0xff, marker, 0, 8 + 3 * count, 8];

@@ -6,7 +6,8 @@ use stanchion_media::{Encoding, Orientation};
 
 use crate::samples::*;
 
-/// Returns the stored position of a pixel for its position in the upright image, by the definition in the standard.
+/// Returns the stored position of a pixel for its position in the upright image, by the definition
+/// in the standard.
 fn stored(orientation: u16, (x, y): (u32, u32), (width, height): (u32, u32)) -> (u32, u32) {
     let right = width - 1 - x;
     let bottom = height - 1 - y;

@@ -9,12 +9,14 @@ use jpeg_encoder::{ColorType, Encoder, SamplingFactor};
 use png::ColorType::Rgb;
 use stanchion_media::{EncodedRendition, Encoding, Extent, ImageInfo, JpegCodec, Pipeline};
 
-/// Pixels of a scene without symmetry: red increases to the right, green increases downwards, and one corner is blue.
+/// Pixels of a scene without symmetry: red increases to the right, green increases downwards, and
+/// one corner is blue.
 pub(crate) fn scene(width: u32, height: u32) -> Vec<u8> {
     let mut pixels = Vec::new();
     let mut row = Vec::new();
     for y in 0..height {
-        // A large image has only a few hundred different rows, and their first pixel tells them apart.
+        // A large image has only a few hundred different rows, and their first pixel tells them
+        // apart.
         if !row.starts_with(&color(0, y, width, height)) {
             row = (0..width)
                 .flat_map(|x| color(x, y, width, height))
@@ -46,7 +48,8 @@ pub(crate) fn progressive_jpeg(width: u32, height: u32) -> Vec<u8> {
     })
 }
 
-/// Returns a progressive square JPEG whose scans have no data. Each scan has its number of components, and its first and last coefficient.
+/// Returns a progressive square JPEG whose scans have no data. Each scan has its number of
+/// components, and its first and last coefficient.
 pub(crate) fn empty_scans(side: u16, components: u8, scans: &[[u8; 3]]) -> Vec<u8> {
     let segment = |marker: u8, parts: &[&[u8]]| {
         let body = parts.concat();
@@ -293,7 +296,8 @@ pub(crate) fn animated_webp(width: u32, height: u32, frames: usize) -> Vec<u8> {
     extended_webp(0x02, width, height, &chunks)
 }
 
-/// Returns an animation. The first frame shows the scene in six levels of each color, the others are black.
+/// Returns an animation. The first frame shows the scene in six levels of each color, the others
+/// are black.
 pub(crate) fn gif(width: u32, height: u32, frames: usize) -> Vec<u8> {
     let level = |value: u8| value / 43;
     let indices: Vec<u8> = scene(width, height)

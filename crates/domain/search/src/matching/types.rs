@@ -1,6 +1,7 @@
 //! The word of a text that names a type of product.
 //!
-//! There is no list of such words. A catalog shows its own in the heads of its names: many end with `door`, and few with `exterior`.
+//! There is no list of such words. A catalog shows its own in the heads of its names: many end with
+//! `door`, and few with `exterior`.
 
 use foldhash::HashSet;
 
@@ -12,7 +13,8 @@ use crate::snapshot::{Docs, Snapshot};
 
 /// A word names a type if it is the head of at least one in this many names that contain it.
 const NAMES_PER_HEAD: usize = 4;
-/// Number of matches with a type as their head that is enough to set the other matches aside, however many those are.
+/// Number of matches with a type as their head that is enough to set the other matches aside,
+/// however many those are.
 const ENOUGH_HEADS: usize = 3;
 
 /// Finds the documents that have a word as their head, if it names a type.
@@ -43,8 +45,9 @@ impl Matches {
         Ok(())
     }
 
-    /// Ignores the type word's marketing tags if the names leave little doubt that it is a type. A top with the tag `jeans and a nice top`
-    /// is then only similar to `jeans`. This comes before words are dropped, or a pink top would be the only match for `pink jeans`.
+    /// Ignores the type word's marketing tags if the names leave little doubt that it is a type. A
+    /// top with the tag `jeans and a nice top` is then only similar to `jeans`. This comes before
+    /// words are dropped, or a pink top would be the only match for `pink jeans`.
     pub(super) fn decide_on_tags(&mut self, index: &Snapshot) -> Result<(), SearchError> {
         let Some(at) = self.plan.type_word.or(self.possible_types.first().copied()) else {
             return Ok(());
@@ -61,7 +64,8 @@ impl Matches {
             return Ok(());
         }
 
-        // Grammar takes "Mila Jeans Wide Leg" for a leg, but its category "Jeans" confirms the other word.
+        // Grammar takes "Mila Jeans Wide Leg" for a leg, but its category "Jeans" confirms the
+        // other word.
         let confirmed =
             &word.find_label_heads(index, FIELDS.trusted_labels)? & word.up_to(Tier::Name);
         let of_type = &confirmed | &self.heads;
@@ -70,7 +74,8 @@ impl Matches {
         {
             return Ok(());
         }
-        // A category also confirms the theme of a "Christmas Mug". Such a word ends tags, but hardly any name.
+        // A category also confirms the theme of a "Christmas Mug". Such a word ends tags, but
+        // hardly any name.
         if index.count_products(&word.find_heads(index)?) < 2
             && !tagged.is_disjoint(&word.find_label_heads(index, FIELDS.head)?)
         {
@@ -85,8 +90,9 @@ impl Matches {
         self.words[at].ignore_tags(index, trusted)
     }
 
-    /// Whether the text may mean products that only a tag connects with the type word `at`. Selling jeans is no reason to hide the
-    /// "501 Original" from a search for `501 jeans`, and neither is selling body wash a reason to hide what is tagged `face wash`.
+    /// Whether the text may mean products that only a tag connects with the type word `at`. Selling
+    /// jeans is no reason to hide the "501 Original" from a search for `501 jeans`, and neither is
+    /// selling body wash a reason to hide what is tagged `face wash`.
     fn may_mean_other_products(
         &self,
         index: &Snapshot,
@@ -114,8 +120,9 @@ impl Matches {
         Ok(!with_neighbor.is_disjoint(self.words[at].docs()) && with_neighbor.is_disjoint(of_type))
     }
 
-    /// Whether no product of the type has any other word of the text. The shop may then have another name for what the shopper wants: an
-    /// `acme stove` is more likely an "Acme range" that is described as a stove than a stove of any brand.
+    /// Whether no product of the type has any other word of the text. The shop may then have
+    /// another name for what the shopper wants: an `acme stove` is more likely an "Acme range" that
+    /// is described as a stove than a stove of any brand.
     pub(super) fn is_type_isolated(&self) -> bool {
         self.type_word().is_some_and(|word| {
             let of_type = word.up_to(Tier::LabelPrefix) | &word.only_tagged;
@@ -126,8 +133,9 @@ impl Matches {
 
     /// Switches to a less likely type if its products have more of the words.
     ///
-    /// One more word is enough only if that type is in fewer categories. Sets are sold all over a shop, so a `cordless drill set` becomes
-    /// a cordless drill, but a `red table lamp` does not become a red table.
+    /// One more word is enough only if that type is in fewer categories. Sets are sold all over a
+    /// shop, so a `cordless drill set` becomes a cordless drill, but a `red table lamp` does not
+    /// become a red table.
     pub(super) fn reconsider_type_word(
         &mut self,
         index: &Snapshot,
@@ -196,7 +204,8 @@ impl Matches {
             FIELDS.head
         };
         doubtful.difference_with(&word.find_label_heads(index, label_heads)?);
-        // Grammar cannot tell a "Table lamp" from a "Table Oslo", but only one of them shares its category with other tables.
+        // Grammar cannot tell a "Table lamp" from a "Table Oslo", but only one of them shares its
+        // category with other tables.
         let categories = main_categories(index, &self.heads);
         for doc in index.docs(&doubtful) {
             let is_beside = doc.categories().any(|hash| categories.contains(&hash));

@@ -1,7 +1,7 @@
 //! Corrections of typos.
 //!
-//! A word is corrected only to one in a name, a label or a synonym. Descriptions contain so much of a language that most words have a
-//! neighbor there.
+//! A word is corrected only to one in a name, a label or a synonym. Descriptions contain so much of
+//! a language that most words have a neighbor there.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,7 +21,8 @@ const SHORT: usize = 4;
 const MEDIUM: usize = 6;
 /// Length from which a word can have two typos.
 const LONG: usize = 8;
-/// Fewest letters that an abbreviation leaves out. `galv` is short for `galvanized`, but `rain` is not short for `rainbow`.
+/// Fewest letters that an abbreviation leaves out. `galv` is short for `galvanized`, but `rain` is
+/// not short for `rainbow`.
 const MIN_OMITTED: usize = 4;
 /// Groups of letters that can stand for the same sound.
 const SOUND_ALIKE: [&str; 5] = ["ckq", "csz", "fvw", "gj", "aeiouy"];
@@ -119,7 +120,8 @@ impl Corrector<'_> {
         })
     }
 
-    /// Spells out an abbreviation if a product then has all the words. A word that lacks just its last letter is the better guess.
+    /// Spells out an abbreviation if a product then has all the words. A word that lacks just its
+    /// last letter is the better guess.
     fn complete(&self, word: &Word) -> Result<Option<Correction>, SearchError> {
         let start = &word.wanted.text;
         if word.wanted.is_prefix || start.chars().count() < SHORT {
@@ -154,10 +156,12 @@ impl Corrector<'_> {
         closest.map_or(Ok(None), |text| self.look_up(text, Tier::Label))
     }
 
-    /// Corrects a word to the last part of a compound, because a shop that sells a "Barhocker" may never write `Hocker` by itself.
+    /// Corrects a word to the last part of a compound, because a shop that sells a "Barhocker" may
+    /// never write `Hocker` by itself.
     ///
-    /// The index does not know where that part begins. It must therefore be long and keep the word's first letter, or `tasche` would find
-    /// the `tsche` of "Rutsche" and the `asche` of "Flasche". A [slip](is_slip) is also corrected to a shorter part.
+    /// The index does not know where that part begins. It must therefore be long and keep the
+    /// word's first letter, or `tasche` would find the `tsche` of "Rutsche" and the `asche` of
+    /// "Flasche". A [slip](is_slip) is also corrected to a shorter part.
     fn closest_last_part(&self, word: &Word) -> Result<Option<Correction>, SearchError> {
         let typo = &word.wanted.text;
         let Some(wanted) = ending(ENDING, typo).filter(|_| may_be_part(word)) else {
@@ -208,7 +212,8 @@ impl Corrector<'_> {
             .max_by_key(|correction| correction.docs.intersection_count(&self.context)))
     }
 
-    /// Returns `text` as a correction, if a search for it finds a visible product in `tier` or a better one.
+    /// Returns `text` as a correction, if a search for it finds a visible product in `tier` or a
+    /// better one.
     fn look_up(&self, text: &str, tier: Tier) -> Result<Option<Correction>, SearchError> {
         let Some(wanted) = self
             .index
@@ -225,7 +230,8 @@ impl Corrector<'_> {
         Ok((!docs.is_clear()).then_some(Correction { text, docs }))
     }
 
-    /// Corrects a word that a few `products` contain. The shorter it is, the more likely it is right, and the more evidence is needed.
+    /// Corrects a word that a few `products` contain. The shorter it is, the more likely it is
+    /// right, and the more evidence is needed.
     fn correct_rare(
         &self,
         word: &Word,
@@ -258,7 +264,8 @@ impl Corrector<'_> {
         })
     }
 
-    /// Chooses the closest word of a visible product. Of equally close ones, it prefers the one that is most common in the context.
+    /// Chooses the closest word of a visible product. Of equally close ones, it prefers the one
+    /// that is most common in the context.
     fn choose(
         &self,
         candidates: BTreeSet<String>,
@@ -292,8 +299,9 @@ fn term(text: &str) -> tantivy::Term {
     tantivy::Term::from_field_text(FIELDS.name, text)
 }
 
-/// Counts the edits between two words. Swapping two letters is one. A rhyme counts as two, because people rarely get the first letter
-/// wrong: a `toaster` is no `coaster`. The exception is a longer word that is spelled by ear, such as `kabinet`.
+/// Counts the edits between two words. Swapping two letters is one. A rhyme counts as two, because
+/// people rarely get the first letter wrong: a `toaster` is no `coaster`. The exception is a longer
+/// word that is spelled by ear, such as `kabinet`.
 fn edits(typo: &str, word: &str) -> usize {
     let is_rhyme = typo != word && typo.chars().skip(1).eq(word.chars().skip(1));
     let starts_both = |letters: &&str| {
@@ -309,8 +317,9 @@ fn may_be_part(word: &Word) -> bool {
     !word.wanted.endings.is_empty() && word.wanted.text.chars().count() > SHORT
 }
 
-/// Whether `typo` is `part` with two letters swapped, or with a double letter for a single one or the reverse. Unlike other edits, these
-/// rarely give another word, except in the shortest parts: `lied` is not the `leid` of "Kleid".
+/// Whether `typo` is `part` with two letters swapped, or with a double letter for a single one or
+/// the reverse. Unlike other edits, these rarely give another word, except in the shortest parts:
+/// `lied` is not the `leid` of "Kleid".
 fn is_slip(typo: &str, part: &str) -> bool {
     let [mut typed, mut meant] = [typo, part].map(|text| text.chars().collect::<Vec<_>>());
     if meant.len() <= SHORT || edits(typo, part) != 1 {
@@ -326,7 +335,8 @@ fn is_slip(typo: &str, part: &str) -> bool {
     typed == meant
 }
 
-/// Whether `typo` is the start of `word` with one edit. Its last letter must be right, or `curtain` would become `curtailed`.
+/// Whether `typo` is the start of `word` with one edit. Its last letter must be right, or `curtain`
+/// would become `curtailed`.
 fn is_misspelled_start(typo: &str, word: &str) -> bool {
     let starts = word.char_indices().map(|(at, _)| &word[..at]);
     starts

@@ -22,8 +22,8 @@ pub(super) enum Tier {
 }
 
 pub(super) const TIERS: usize = Tier::DescriptionPrefix as usize + 1;
-/// Shortest prefix that is looked up in descriptions, in characters. Prose has a word for nearly every shorter one, such as `reduces`
-/// for `red`.
+/// Shortest prefix that is looked up in descriptions, in characters. Prose has a word for nearly
+/// every shorter one, such as `reduces` for `red`.
 const MIN_DESCRIPTION_PREFIX: usize = 4;
 
 /// A word with the visible documents that contain it.
@@ -100,7 +100,8 @@ impl Word {
         Ok(docs)
     }
 
-    /// Makes marketing tags count as little as descriptions. `trusted` is the result of [`Word::find_trusted`].
+    /// Makes marketing tags count as little as descriptions. `trusted` is the result of
+    /// [`Word::find_trusted`].
     pub(super) fn ignore_tags(
         &mut self,
         index: &Snapshot,
@@ -147,7 +148,8 @@ impl Word {
 
     /// Returns the number of a document's best [`Tier`].
     pub(super) fn tier(&self, doc: usize) -> Option<usize> {
-        // Counting is faster than searching, because it has no branch that the CPU could mispredict.
+        // Counting is faster than searching, because it has no branch that the CPU could
+        // mispredict.
         let lacking = self
             .tiers
             .iter()
@@ -175,7 +177,8 @@ impl Word {
     }
 }
 
-/// Finds a word in each of the fields. A phrase that is spread over several of them counts for the last one.
+/// Finds a word in each of the fields. A phrase that is spread over several of them counts for the
+/// last one.
 fn find_unabridged<const N: usize>(
     index: &Snapshot,
     fields: [Field; N],
@@ -212,8 +215,9 @@ fn find_unabridged<const N: usize>(
     Ok(found)
 }
 
-/// If `terms` are the last part of the wanted compound and something that the shop sells, keeps only the `docs` that have it in their
-/// name. A cushion of `Samt` that suits any `Sofa` is no `samtsofa`.
+/// If `terms` are the last part of the wanted compound and something that the shop sells, keeps
+/// only the `docs` that have it in their name. A cushion of `Samt` that suits any `Sofa` is no
+/// `samtsofa`.
 fn remove_mentions(
     index: &Snapshot,
     wanted: &Wanted,
@@ -238,8 +242,9 @@ fn names_with_last_part(index: &Snapshot, parts: &Parts) -> Result<Docs, SearchE
     Ok(docs)
 }
 
-/// Adds the products that have the parts of a compound inside other compounds, such as a "Loungesessel" with "Lederbezug" for
-/// `ledersessel`. This is a guess, so the last part must be in the name, and the match counts as little as a prefix.
+/// Adds the products that have the parts of a compound inside other compounds, such as a
+/// "Loungesessel" with "Lederbezug" for `ledersessel`. This is a guess, so the last part must be in
+/// the name, and the match counts as little as a prefix.
 fn add_parts_in_other_compounds(
     index: &Snapshot,
     wanted: &Wanted,
@@ -266,7 +271,8 @@ fn add_parts_in_other_compounds(
     Ok(())
 }
 
-/// Finds the names and labels with the parts of a compound that is still being typed, such as "Jacke Leder" for `lederjac`.
+/// Finds the names and labels with the parts of a compound that is still being typed, such as
+/// "Jacke Leder" for `lederjac`.
 fn find_unfinished_compound(index: &Snapshot, wanted: &Wanted) -> Result<Docs, SearchError> {
     let mut docs = index.none();
     for parts in &wanted.compound_parts {

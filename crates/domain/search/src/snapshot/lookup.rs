@@ -1,7 +1,8 @@
 //! Looks up terms in all segments. The results include deleted documents.
 //!
-//! A set of 100,000 variants has 12 kB, so clearing or merging one takes longer than looking up a term. A German word has dozens of
-//! possible forms and parts, which is why they are added to one set instead of each getting its own.
+//! A set of 100,000 variants has 12 kB, so clearing or merging one takes longer than looking up a
+//! term. A German word has dozens of possible forms and parts, which is why they are added to one
+//! set instead of each getting its own.
 
 use std::collections::BTreeSet;
 
@@ -90,7 +91,8 @@ impl Snapshot {
                 while terms.advance() {
                     let term = String::from_utf8_lossy(terms.key());
                     if let Some(digit) = term.find(|c: char| c.is_ascii_digit()) {
-                        // A million SKUs can start with the same letters. A colon sorts right after the digits, so this skips them all.
+                        // A million SKUs can start with the same letters. A colon sorts right after
+                        // the digits, so this skips them all.
                         let next = format!("{}:", &term[..digit]);
                         terms = index.terms().search(&automaton).ge(next).into_stream()?;
                     } else if let Some(word) = term.strip_prefix(mark)

@@ -1,7 +1,8 @@
 //! German adjectives that look like compound nouns.
 //!
-//! At the start of a name, an adjective has a capital letter like a noun. Yet a "Praktischer Korb" is no `Tisch`, a "Grafisches Poster" is
-//! no `Fisch`, and a "Klappbarer Stuhl" is no `Bar`. Its position cannot tell either: compare "Praktische Box" with "Esstische Eiche".
+//! At the start of a name, an adjective has a capital letter like a noun. Yet a "Praktischer Korb"
+//! is no `Tisch`, a "Grafisches Poster" is no `Fisch`, and a "Klappbarer Stuhl" is no `Bar`. Its
+//! position cannot tell either: compare "Praktische Box" with "Esstische Eiche".
 
 /// The suffixes of adjectives that are also nouns.
 const SUFFIXES: [&str; 3] = ["tisch", "fisch", "bar"];
@@ -12,7 +13,8 @@ const INFLECTED: &[&str] = &[
     "tischem", "tischer", "tisches", "fischem", "fisches", "bare", "barem", "baren", "barer", "bares",
 ];
 
-/// The ends of common adjectives, folded. Each is long enough to spare nouns such as `Sofatisch`, `Teaktisch` and `Minibar`.
+/// The ends of common adjectives, folded. Each is long enough to spare nouns such as `Sofatisch`,
+/// `Teaktisch` and `Minibar`.
 #[rustfmt::skip]
 const STEMS: &[&str] = &[
     "adriatisch", "agyptisch", "akrobatisch", "akustisch", "alistisch", "alphabetisch", "alytisch", "antarktisch", "antastisch",
@@ -36,7 +38,8 @@ pub(super) fn ends_like_noun(word: &str) -> bool {
         || (is_more_than_suffix(stem) && STEMS.iter().any(|end| stem.ends_with(end)))
 }
 
-/// Whether a stem can be the last part of such an adjective, as `verstellbar` is of `höhenverstellbar`.
+/// Whether a stem can be the last part of such an adjective, as `verstellbar` is of
+/// `höhenverstellbar`.
 pub(super) fn is_more_than_suffix(stem: &str) -> bool {
     SUFFIXES
         .iter()

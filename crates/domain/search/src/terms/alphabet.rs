@@ -1,4 +1,5 @@
-//! The alphabetical order of each language. A German expects "Öl" among the words with O, and a Swede after Z.
+//! The alphabetical order of each language. A German expects "Öl" among the words with O, and a
+//! Swede after Z.
 
 use unicode_normalization::UnicodeNormalization as _;
 
@@ -7,8 +8,9 @@ use super::words::fold;
 /// Largest number of characters in a key. Cursors contain it.
 const MAX_KEY: usize = 100;
 
-/// Returns the letters that have a place of their own in a language, in a notation like that of the Unicode CLDR: `n<ñ` puts `ñ` after
-/// all words with `n`, and `ä=æ` gives two letters the same place. All other letters sort as if they had no accent.
+/// Returns the letters that have a place of their own in a language, in a notation like that of the
+/// Unicode CLDR: `n<ñ` puts `ñ` after all words with `n`, and `ä=æ` gives two letters the same
+/// place. All other letters sort as if they had no accent.
 fn rules(language: &str) -> &'static str {
     match language {
         "be" | "uk" => "г<ґ е<є и<і<ї у<ў",

@@ -30,7 +30,8 @@ pub(super) fn without_markup(html: &str) -> Cow<'_, str> {
     (text + rest).into()
 }
 
-/// Reads the name after `<`; `None` if no tag starts here. Comments and declarations have an empty name.
+/// Reads the name after `<`; `None` if no tag starts here. Comments and declarations have an empty
+/// name.
 fn tag_name(tag: &str) -> Option<&str> {
     if tag.starts_with(['!', '?']) {
         return Some("");

@@ -1,12 +1,14 @@
 //! Stems of words.
 //!
-//! English, German, Spanish and French have light stemmers of our own, which remove the endings of number, gender and case, and keep
-//! those that change the meaning: a `runner` is not for `running`. All other languages use [Snowball](https://snowballstem.org).
+//! English, German, Spanish and French have light stemmers of our own, which remove the endings of
+//! number, gender and case, and keep those that change the meaning: a `runner` is not for
+//! `running`. All other languages use [Snowball](https://snowballstem.org).
 
 use frostem::Stemmer;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// Language of a catalog, which selects the stemmer. It is serialized as one of the [`Language::CODES`].
+/// Language of a catalog, which selects the stemmer. It is serialized as one of the
+/// [`Language::CODES`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Language(&'static str);
 
@@ -50,7 +52,8 @@ const FRENCH: Endings = &[
     ("nche", "nc"), ("nches", "nc"), ("gue", "g"), ("gues", "g"), ("ive", "if"), ("ives", "if"),
 ];
 
-/// Colors, materials, sizes and claims that shops append to a name. Those that are also products, such as `cream`, are missing.
+/// Colors, materials, sizes and claims that shops append to a name. Those that are also products,
+/// such as `cream`, are missing.
 #[rustfmt::skip]
 const ENGLISH_MODIFIERS: &[&str] = &[
     "beige", "black", "blue", "brown", "burgundy", "ecru", "gold", "gray", "green", "grey", "indigo", "ivory", "khaki", "multi", "navy",
@@ -121,7 +124,8 @@ impl Language {
         self.joins_nouns() || self.endings().is_none()
     }
 
-    /// Returns the stem that Snowball finds for a word in lower case, if the language uses Snowball and the stem is long enough.
+    /// Returns the stem that Snowball finds for a word in lower case, if the language uses Snowball
+    /// and the stem is long enough.
     pub(super) fn snowball(self, word: &str) -> Option<String> {
         if self.endings().is_some() {
             return None;
@@ -132,7 +136,8 @@ impl Language {
 
     /// Returns the possible stems of a folded word, without the word itself.
     ///
-    /// A word can have several, because only a dictionary knows that `cookies` comes from `cookie` and not from `cooky`.
+    /// A word can have several, because only a dictionary knows that `cookies` comes from `cookie`
+    /// and not from `cooky`.
     pub(super) fn stems(self, word: &str) -> Vec<String> {
         let Some(endings) = self.endings() else {
             return self.snowball(word).into_iter().collect::<Vec<_>>();
@@ -166,7 +171,8 @@ impl Language {
         )
     }
 
-    /// Whether a folded word describes a product even at the end of its name, like the `black` of "Luna Dress Black".
+    /// Whether a folded word describes a product even at the end of its name, like the `black` of
+    /// "Luna Dress Black".
     pub(crate) fn is_modifier(self, word: &str) -> bool {
         match self.0 {
             "en" => ENGLISH_MODIFIERS.contains(&word),
@@ -175,7 +181,8 @@ impl Language {
         }
     }
 
-    /// Whether a folded word ends a claim that looks like a type of product, as in "Gluten Free" and "Boot Waterproof".
+    /// Whether a folded word ends a claim that looks like a type of product, as in "Gluten Free"
+    /// and "Boot Waterproof".
     pub(crate) fn ends_claim(self, word: &str) -> bool {
         let english = ["collection", "edition", "free", "friendly", "skin"];
         CLAIMS.contains(&word) || (self == Self::ENGLISH && english.contains(&word))
@@ -186,7 +193,8 @@ impl Language {
         self.prepositions().contains(&word) || self.articles_and_conjunctions().contains(&word)
     }
 
-    /// Returns common prepositions, folded. Those like `without` are missing, because they change the meaning.
+    /// Returns common prepositions, folded. Those like `without` are missing, because they change
+    /// the meaning.
     pub(super) fn prepositions(self) -> &'static [&'static str] {
         match self.0 {
             "en" => &["by", "for", "from", "in", "of", "on", "to", "with"],

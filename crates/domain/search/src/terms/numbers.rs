@@ -1,6 +1,7 @@
 //! Numbers that contain punctuation, and dimensions.
 //!
-//! `1-1/2` is one number and not a `1/2`, and a board of `2 x 4` is not one of `4 x 4 x 2`, although they have the same digits.
+//! `1-1/2` is one number and not a `1/2`, and a board of `2 x 4` is not one of `4 x 4 x 2`,
+//! although they have the same digits.
 
 use super::units;
 use super::words::{Gap, Word};
@@ -10,7 +11,8 @@ const MAX_DIMENSIONS: usize = 4;
 /// Longest word into which another one is merged, in bytes.
 const MAX_NUMBER: usize = 30;
 
-/// Merges the parts of each number, and writes it in one way: `1,500` as `1500`, `1,5` as `1.5`, and `1 1/2` as `1-1/2`.
+/// Merges the parts of each number, and writes it in one way: `1,500` as `1500`, `1,5` as `1.5`,
+/// and `1 1/2` as `1-1/2`.
 pub(super) fn merge(words: Vec<Word>) -> Vec<Word> {
     let has_parts = words
         .windows(2)
@@ -23,7 +25,8 @@ pub(super) fn merge(words: Vec<Word>) -> Vec<Word> {
         .fold(words, merge_by)
 }
 
-/// Returns the separator with which two words are merged, given the numbers at their boundary and the word after them.
+/// Returns the separator with which two words are merged, given the numbers at their boundary and
+/// the word after them.
 type Rule = fn(&Pair<'_>) -> Option<&'static str>;
 
 struct Pair<'a> {
@@ -155,7 +158,8 @@ pub(super) fn dimensions(words: &[Word]) -> Vec<Vec<&str>> {
     all
 }
 
-/// Returns the terms of dimensions: `2x4`, `4x8` and `2x4x8` for the values 2, 4 and 8. The last one has all values.
+/// Returns the terms of dimensions: `2x4`, `4x8` and `2x4x8` for the values 2, 4 and 8. The last
+/// one has all values.
 pub(super) fn terms(values: &[&str]) -> impl Iterator<Item = String> {
     (2..=values.len())
         .flat_map(|length| values.windows(length))

@@ -1,11 +1,13 @@
 //! The little grammar that a search needs: small words, and the head of a name.
 //!
-//! The head is the word that says what a product is. A "Table lamp with shade" is a lamp, and neither a table nor a shade.
+//! The head is the word that says what a product is. A "Table lamp with shade" is a lamp, and
+//! neither a table nor a shade.
 
 use super::words::{Gap, Word};
 use super::{Language, units};
 
-/// Whether the word `at` only connects other words. The `in` of `24 in` and the `a` of `A-line` and `vitamin A` do more than that.
+/// Whether the word `at` only connects other words. The `in` of `24 in` and the `a` of `A-line` and
+/// `vitamin A` do more than that.
 pub(super) fn is_stop_word(language: Language, words: &[Word], at: usize) -> bool {
     let word = &words[at];
     let ends_freely = match words.get(at + 1) {
@@ -24,7 +26,8 @@ fn is_unit(words: &[Word], at: usize) -> bool {
     follows_number && units::unit(&words[at].text).is_some()
 }
 
-/// Whether a preposition or a punctuation mark starts an addition at the word `at`, as in "Mug with lid" and "Mug - blue".
+/// Whether a preposition or a punctuation mark starts an addition at the word `at`, as in "Mug with
+/// lid" and "Mug - blue".
 fn starts_addition(language: Language, words: &[Word], at: usize) -> bool {
     let word = &words[at];
     let symbol = words[at - 1].symbol;
@@ -59,8 +62,9 @@ pub(super) fn possible_heads(language: Language, words: &[Word]) -> Vec<usize> {
     heads
 }
 
-/// Returns the position of a name's head, and a second one if a dash is followed by a longer phrase. Grammar cannot tell which side names
-/// the product in "Acme - Step ladder" and "Hoodie - Deep ocean".
+/// Returns the position of a name's head, and a second one if a dash is followed by a longer
+/// phrase. Grammar cannot tell which side names the product in "Acme - Step ladder" and "Hoodie -
+/// Deep ocean".
 pub(super) fn heads(language: Language, words: &[Word]) -> Vec<usize> {
     let follows_dash = |at: &usize| {
         let symbol = words[at - 1].symbol;

@@ -7,7 +7,8 @@ use super::words::split;
 
 /// Largest number of characters in a phrase.
 const MAX_LENGTH: usize = 50;
-/// Largest number of phrases in a group, and in all groups that share a phrase. A search for one of them looks up each.
+/// Largest number of phrases in a group, and in all groups that share a phrase. A search for one of
+/// them looks up each.
 const MAX_PHRASES: usize = 20;
 
 /// The folded words of a phrase. Not empty.
@@ -77,7 +78,8 @@ impl Synonyms {
         self.by_first_word.is_empty()
     }
 
-    /// Returns the synonyms of each phrase in a text that includes the word `at`. `text` has the forms of each word.
+    /// Returns the synonyms of each phrase in a text that includes the word `at`. `text` has the
+    /// forms of each word.
     pub(super) fn around(&self, text: &[Vec<String>], at: usize) -> Vec<&Phrase> {
         let mut found = Vec::new();
         for start in 0..=at {

@@ -16,18 +16,21 @@ const MAX_TEXT: usize = 1_000;
 const MAX_WORDS: usize = 16;
 /// Longest part of a compound that is looked up, in characters.
 const MAX_PART: usize = 16;
-/// Shortest stem that counts as the start of a compound, in characters. The `schal` of `schalen` would find a "Schalter".
+/// Shortest stem that counts as the start of a compound, in characters. The `schal` of `schalen`
+/// would find a "Schalter".
 const MIN_FIRST_STEM: usize = 7;
 
 /// An analyzed search text.
 pub(crate) struct Text {
     /// The text as a [whole].
     pub(crate) whole: String,
-    /// The words that a product should contain. Stop words are among them only if there are no others.
+    /// The words that a product should contain. Stop words are among them only if there are no
+    /// others.
     pub(crate) words: Vec<Wanted>,
     /// The terms of each stop word, which affect only the ranking.
     pub(crate) stop_words: Vec<Vec<String>>,
-    /// A stop word at the end, which may be the start of another word, like the `an` of `concrete anchor`.
+    /// A stop word at the end, which may be the start of another word, like the `an` of
+    /// `concrete anchor`.
     pub(crate) trailing_stop_word: Option<String>,
     /// Indexes of the `words` that can be the head of the text, the most likely one first.
     pub(crate) possible_heads: Vec<usize>,
@@ -48,14 +51,16 @@ pub(crate) struct Wanted {
     pub(crate) joined: Vec<String>,
     /// For a word such as `s24+`, the terms of `s24`. They count as little as a prefix.
     pub(crate) without_suffix: Vec<String>,
-    /// Synonyms, and the parts of a word like `iphone15pro` or `lederjacke`. A phrase matches if one term of each of its lists occurs.
+    /// Synonyms, and the parts of a word like `iphone15pro` or `lederjacke`. A phrase matches if
+    /// one term of each of its lists occurs.
     pub(crate) phrases: Vec<Vec<Vec<String>>>,
     /// The ways to read it as a compound.
     pub(crate) compound_parts: Vec<Parts>,
     pub(crate) has_synonyms: bool,
     /// Whether it can be the start of a longer word.
     pub(crate) is_prefix: bool,
-    /// A stem that replaces it as a prefix, because a compound starts with the singular: `bremsbeläge` finds a "Bremsbelagsatz".
+    /// A stem that replaces it as a prefix, because a compound starts with the singular:
+    /// `bremsbeläge` finds a "Bremsbelagsatz".
     pub(crate) prefix_stem: Option<String>,
     /// Whether it ends the text, so that the shopper may still be typing it.
     pub(crate) is_last: bool,
@@ -77,7 +82,8 @@ pub(crate) struct Parts {
 }
 
 impl Analyzer {
-    /// Analyzes any text, with some of its folded words replaced. Keeps the most selective words of a long one.
+    /// Analyzes any text, with some of its folded words replaced. Keeps the most selective words of
+    /// a long one.
     pub(crate) fn parse(&self, text: &str, corrected: &BTreeMap<String, String>) -> Text {
         let text: String = text.chars().take(MAX_TEXT).collect();
         let mut all = self.split(&text);
@@ -193,7 +199,8 @@ fn pairs_around(words: &[Word], at: usize) -> impl Iterator<Item = &[Word]> {
     words[at.saturating_sub(1)..words.len().min(at + 2)].windows(2)
 }
 
-/// Joins the word `at` with each neighbor in reverse order and without stop words, because a `jacke aus leder` is a `lederjacke`.
+/// Joins the word `at` with each neighbor in reverse order and without stop words, because a
+/// `jacke aus leder` is a `lederjacke`.
 fn reversed_compounds(words: &[Word], at: usize, language: Language) -> Vec<String> {
     if !language.joins_nouns() {
         return Vec::new();
@@ -209,7 +216,8 @@ fn reversed_compounds(words: &[Word], at: usize, language: Language) -> Vec<Stri
         .collect()
 }
 
-/// Lists the ways to read a word as a compound of two. The catalog serves as the dictionary, since wrong parts match nothing.
+/// Lists the ways to read a word as a compound of two. The catalog serves as the dictionary, since
+/// wrong parts match nothing.
 fn compound_parts(word: &str, language: Language) -> Vec<Parts> {
     let is_part = |part: &str| {
         (MIN_PART..=MAX_PART).contains(&part.chars().count())
@@ -249,7 +257,8 @@ fn prefix_stem(word: &str, language: Language) -> Option<String> {
         .find(|stem| word.starts_with(stem.as_str()) && stem.chars().count() >= MIN_FIRST_STEM)
 }
 
-/// Whether a word is a single letter that an apostrophe attaches to a longer word, as in `women's` and `l'huile`.
+/// Whether a word is a single letter that an apostrophe attaches to a longer word, as in `women's`
+/// and `l'huile`.
 fn is_clitic(words: &[Word], at: usize) -> bool {
     matches!(words[at].text.as_bytes(), [b'a'..=b'z'])
         && pairs_around(words, at)
@@ -298,14 +307,16 @@ impl Wanted {
         self.is_prefix = false;
     }
 
-    /// A character must occur with one of its neighbors. The other neighbor can belong to the next word.
+    /// A character must occur with one of its neighbors. The other neighbor can belong to the next
+    /// word.
     fn character(words: &[Word], at: usize) -> Self {
         let word = &words[at];
         let is_joined =
             |pair: &[Word]| pair[1].gap == Gap::None && pair[0].script == pair[1].script;
         let pairs = pairs_around(words, at).filter(|pair| is_joined(pair));
         let mut exact: Vec<String> = pairs.map(join).collect();
-        // The first or last of three or more Han characters can be a word of its own, as in `红裙子` for `红色裙子`.
+        // The first or last of three or more Han characters can be a word of its own, as in `红裙子`
+        // for `红色裙子`.
         let mut triples = words[at.saturating_sub(2)..words.len().min(at + 3)].windows(3);
         let is_prefix = word.script == Some(Script::Han)
             && exact.len() == 1
@@ -354,7 +365,8 @@ impl Wanted {
             }
             _ => {}
         }
-        // The index contains two parts as a joined form, so that `a4` does not match each text with `a` and `4`.
+        // The index contains two parts as a joined form, so that `a4` does not match each text with
+        // `a` and `4`.
         let parts = Some(parts).filter(|parts| parts.len() > 2 && dimensions.is_none());
         let parts = parts.or(two_numbers(word).map(Vec::from));
         let terms = |part: &str| with_derived(vec![part.to_owned()]);
@@ -370,7 +382,8 @@ impl Wanted {
         for parts in &compound_parts {
             phrases.push(vec![parts.first_terms.clone(), parts.last_terms.clone()]);
         }
-        // A shopper who types `12` does not want `120`, but a longer number can be the start of a barcode.
+        // A shopper who types `12` does not want `120`, but a longer number can be the start of a
+        // barcode.
         let is_number =
             dimensions.is_some() || numbers::value(text).is_some_and(|number| number < 10_000.0);
         let length = text.chars().count();

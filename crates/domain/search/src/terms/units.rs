@@ -115,7 +115,8 @@ pub(super) fn quantities<'a>(
     found
 }
 
-/// Returns the form of a number with its unit, or of the unit alone. It differs from words such as the preposition `in`.
+/// Returns the form of a number with its unit, or of the unit alone. It differs from words such as
+/// the preposition `in`.
 pub(super) fn term(number: &str, unit: &str) -> String {
     format!("{number}={unit}")
 }

@@ -9,21 +9,25 @@ use super::numbers;
 
 /// Largest length of a word, in characters. Longer words are cut.
 const MAX_WORD: usize = 40;
-/// Largest number of runs of letters and of digits in a word that is split. Words with more are codes.
+/// Largest number of runs of letters and of digits in a word that is split. Words with more are
+/// codes.
 const MAX_PARTS: usize = 4;
 
-/// A folded sequence of letters and digits, in which a number such as `1-1/2` stays whole, or one character of a [`Script`].
+/// A folded sequence of letters and digits, in which a number such as `1-1/2` stays whole, or one
+/// character of a [`Script`].
 #[derive(Debug)]
 pub(super) struct Word {
     pub(super) text: String,
     /// Separator in front of the word.
     pub(super) gap: Gap,
     pub(super) script: Option<Script>,
-    /// First character after the word that is neither a space nor a part of the next word, as in `24"` and `salt & pepper`.
+    /// First character after the word that is neither a space nor a part of the next word, as in
+    /// `24"` and `salt & pepper`.
     pub(super) symbol: Option<char>,
     /// The signs that make it another name, as in `S24+`, `C++` and `C#`. Most words have none.
     pub(super) suffix: &'static str,
-    /// The word as people write it whose keyboard lacks its letters, such as `mueller` for `Müller`, if that differs from `text`.
+    /// The word as people write it whose keyboard lacks its letters, such as `mueller` for
+    /// `Müller`, if that differs from `text`.
     pub(super) transliterated: Option<String>,
     /// The word with its accents and capital letters, after [`add_written_words`].
     pub(super) written: Option<String>,
@@ -86,7 +90,8 @@ impl Word {
         runs.flat_map(str::from_utf8)
     }
 
-    /// Returns the [runs](Word::runs) of the word, or none if it has only one, or is a code with many.
+    /// Returns the [runs](Word::runs) of the word, or none if it has only one, or is a code with
+    /// many.
     pub(super) fn parts(&self) -> Vec<&str> {
         if !self.text.bytes().any(|byte| byte.is_ascii_digit()) {
             return Vec::new();
@@ -205,7 +210,8 @@ fn split_folded(text: &str) -> Vec<Word> {
     numbers::merge(words)
 }
 
-/// Finds the [`Word::suffix`] in the text after a word. A single sign between two words only separates them, as in `salt+pepper`.
+/// Finds the [`Word::suffix`] in the text after a word. A single sign between two words only
+/// separates them, as in `salt+pepper`.
 fn suffix(rest: &str) -> &'static str {
     let starts_word = |c: char| c.is_alphanumeric() && Script::of(c).is_none();
     ["++++", "+++", "++", "+", "#"]
@@ -229,7 +235,8 @@ pub(super) fn fold(text: &str) -> String {
         return text.to_ascii_lowercase();
     }
     let characters = text.chars().flat_map(|c| {
-        // Without a separator, `1½` would become `11⁄2`. After a letter, the hyphen only ends the word.
+        // Without a separator, `1½` would become `11⁄2`. After a letter, the hyphen only ends the
+        // word.
         let before = match c {
             '¼'..='¾' | '⅐'..='⅞' => Some('-'),
             '×' => Some(' '),
@@ -266,7 +273,8 @@ fn plain_character(c: char) -> char {
         '\u{660}'..='\u{669}' | '\u{6F0}'..='\u{6F9}' | '\u{E50}'..='\u{E59}' => {
             char::from(b'0' + (c as u8 & 0xF))
         }
-        // The scripts of India, from Devanagari to Malayalam, have their digits at the same place of their blocks.
+        // The scripts of India, from Devanagari to Malayalam, have their digits at the same place
+        // of their blocks.
         '\u{966}'..='\u{D6F}' if (0x66..=0x6F).contains(&(c as u8 & 0x7F)) => {
             char::from(b'0' + (c as u8 & 0x7F) - 0x66)
         }
@@ -288,7 +296,8 @@ fn plain_letters(c: char) -> Option<&'static str> {
         'ø' => "o",
         'ŧ' => "t",
         '⁄' => "/",
-        // Greek and Hebrew letters that have another form at the end of a word, which would keep it from being a prefix.
+        // Greek and Hebrew letters that have another form at the end of a word, which would keep it
+        // from being a prefix.
         'ς' => "σ",
         'ך' => "כ",
         'ם' => "מ",
@@ -311,7 +320,8 @@ fn plain_letters(c: char) -> Option<&'static str> {
     })
 }
 
-/// Whether a mark is an accent of the letter in front of it. Otherwise both form another letter, as in `バ` and `й`.
+/// Whether a mark is an accent of the letter in front of it. Otherwise both form another letter, as
+/// in `バ` and `й`.
 fn is_optional(mark: char, letter: Option<char>) -> bool {
     match letter.unwrap_or_default() {
         // The nukta of Hindi, as in `फ़ोन`.
@@ -343,7 +353,8 @@ mod tests {
         assert_eq!(all("東京tower2"), ["東", "京", "tower2"]);
     }
 
-    /// Random text rarely has the one character that Unicode decomposes into a sign that we replace, such as `⁗` into four primes.
+    /// Random text rarely has the one character that Unicode decomposes into a sign that we
+    /// replace, such as `⁗` into four primes.
     #[test]
     fn no_character_changes_when_it_is_folded_again() {
         let changes = |c: &char| {

@@ -1,4 +1,5 @@
-//! A search in a market, compared with one in a second index that was built from that market's prices.
+//! A search in a market, compared with one in a second index that was built from that market's
+//! prices.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -92,7 +93,8 @@ fn any_query() -> impl Strategy<Value = Query> {
     })
 }
 
-/// Returns the product that a separate shop for this market would have, and the previous indexes of its variants.
+/// Returns the product that a separate shop for this market would have, and the previous indexes of
+/// its variants.
 fn converted(product: &Product, key: &str, rate: i64) -> (Product, Vec<usize>) {
     let mut variants = Vec::new();
     let mut for_sale = Vec::new();

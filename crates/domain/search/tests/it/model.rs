@@ -1,4 +1,5 @@
-//! Filters, products, facets and pages, compared with a naive model while the index changes and merges its segments.
+//! Filters, products, facets and pages, compared with a naive model while the index changes and
+//! merges its segments.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -135,7 +136,8 @@ fn any_rules() -> impl Strategy<Value = Rules> {
     prop::collection::vec((key, any_rule()), 0..3).prop_map(|rules| rules.into_iter().collect())
 }
 
-/// A query with the filters of [`any_query`] or without them, because all filters together would rarely match anything.
+/// A query with the filters of [`any_query`] or without them, because all filters together would
+/// rarely match anything.
 fn any_query_with_conditions() -> impl Strategy<Value = Query> {
     use proptest::option::weighted;
     let plain = Query {
@@ -394,7 +396,8 @@ fn check(index: &Snapshot, catalog: &Catalog, rules: &Rules, query: &Query) {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(small_or_large(2, 8)))]
 
-    /// Twelve commits cause several merges, after which the variants of a product must still be adjacent.
+    /// Twelve commits cause several merges, after which the variants of a product must still be
+    /// adjacent.
     #[test]
     fn hits_and_facets_agree_with_a_naive_model(
         commits in prop::collection::vec((prop::collection::vec(any_product(), 1..5), any_rules()), 12),
@@ -665,7 +668,8 @@ fn a_draft_is_like_a_product_that_does_not_exist() {
     }
 }
 
-/// Counts and price ranges work on blocks of 64 variants, and a first page ranks only the best matches.
+/// Counts and price ranges work on blocks of 64 variants, and a first page ranks only the best
+/// matches.
 #[test]
 fn shortcuts_for_large_results_agree_with_a_naive_model() {
     let mut writer = Writer::create(&Location::memory(), Analyzer::default()).unwrap();

@@ -4,7 +4,8 @@ use stanchion_search::{Analyzer, Attribute, Language, Product, Query, Snapshot, 
 
 use crate::index::{all_items, broad_query, draft, index_with, items, product, query, similar};
 
-/// Reads a line `name | categories | description | color | tags | product_category`. Only the name is required, and is the item.
+/// Reads a line `name | categories | description | color | tags | product_category`. Only the name
+/// is required, and is the item.
 fn parse((id, line): (usize, &&str)) -> Product {
     let field = |at| line.split('|').nth(at).unwrap_or_default().trim();
     let mut new = product(id, &format!("P{id}"), field(0), field(2));
@@ -32,7 +33,8 @@ fn shop(language: &str, lines: &[&str]) -> Snapshot {
     index_with(analyzer, &products)
 }
 
-/// Lists the hits, followed by `+word` for each correction and `-word` for each dropped word. Pages of one hit must agree.
+/// Lists the hits, followed by `+word` for each correction and `-word` for each dropped word. Pages
+/// of one hit must agree.
 fn search(index: &Snapshot, text: &str) -> Vec<String> {
     let results = index.search(&query(text)).unwrap();
     let mut lines = items(&results);

@@ -10,7 +10,8 @@ use stanchion_testkit::{relevance, small_or_large};
 
 use crate::index::{all_items, found, index_with, items, product, query, similar};
 
-/// Successful queries of each shop at rank 1 and up to rank 10. Raise the numbers when the search improves.
+/// Successful queries of each shop at rank 1 and up to rank 10. Raise the numbers when the search
+/// improves.
 const REACHED: [(usize, usize); 5] = [(18, 19), (18, 18), (20, 20), (20, 20), (19, 20)];
 /// Share of the cheapest hits that are of the type that was searched for.
 const RIGHT_TYPE_PERCENT: usize = 85;
@@ -79,7 +80,8 @@ fn add_marketing_tags(products: &mut [Product], searches: &str) {
     }
 }
 
-/// Sorting by price shows every wrong hit that relevance would hide. The index does not get the attribute `style`.
+/// Sorting by price shows every wrong hit that relevance would hide. The index does not get the
+/// attribute `style`.
 #[test]
 fn the_cheapest_hits_are_of_the_right_type() {
     let (source, bytes) = retail_products();

@@ -1,4 +1,5 @@
-//! The ledger on PostgreSQL. A decision takes two pipelines, so its rows stay locked for one round trip:
+//! The ledger on PostgreSQL. A decision takes two pipelines, so its rows stay locked for one round
+//! trip:
 //!
 //! ```text
 //! BEGIN · lock the rows · lock the reservations · read the idempotency keys
@@ -121,8 +122,8 @@ impl PostgresLedger {
             self.notes_changed_skus,
         )?;
         let mut tx = self.sales.begin_with_reads().await?;
-        // Even a single row is locked first. If the writes are delayed on their way, a caller that looks for their effect can then wait
-        // for this lock.
+        // Even a single row is locked first. If the writes are delayed on their way, a caller that
+        // looks for their effect can then wait for this lock.
         let skus = column(&plan.rows, |(_, row)| row.sku.clone());
         read::lock_rows(&skus, None).execute(&mut tx).await?;
         self.commit(tx, writes, plan.wakes_consumers()).await
@@ -142,7 +143,8 @@ impl PostgresLedger {
         Ok(())
     }
 
-    /// Decides in the caller's transaction, under a savepoint, so that a failed or dropped attempt leaves nothing.
+    /// Decides in the caller's transaction, under a savepoint, so that a failed or dropped attempt
+    /// leaves nothing.
     async fn decide_within(
         &self,
         tx: &mut dyn InTransaction,
@@ -153,7 +155,8 @@ impl PostgresLedger {
             let mut savepoint = tx.savepoint().await?;
             let decided = self.attempt_within(savepoint.transaction(), batch).await;
             match (decided, attempts.next()) {
-                // The next attempt needs more rows. It must not have these yet, so that it can lock all of them in order.
+                // The next attempt needs more rows. It must not have these yet, so that it can lock
+                // all of them in order.
                 (Ok(outcomes), _)
                     if matches!(outcomes[..], [Outcome::Stale | Outcome::Unexpanded(_)]) =>
                 {
@@ -207,12 +210,14 @@ struct Decision {
     writes: Pipeline,
     /// See [`Plan::wakes_consumers`].
     wakes_consumers: bool,
-    /// Whether it depends on data that can change without a new version of a stock row: a SKU's switch, or the time of its last count.
+    /// Whether it depends on data that can change without a new version of a stock row: a SKU's
+    /// switch, or the time of its last count.
     needs_latest_commits: bool,
 }
 
-/// Returns a statement that fails in a caller's transaction with a snapshot of its own. Most changes then get a conflict from their stock
-/// rows. But the start of counting and a payment for an uncounted SKU share no row, for example, so each would miss the other.
+/// Returns a statement that fails in a caller's transaction with a snapshot of its own. Most
+/// changes then get a conflict from their stock rows. But the start of counting and a payment for
+/// an uncounted SKU share no row, for example, so each would miss the other.
 fn require_read_committed() -> PgQuery {
     let refusal = || {
         let reason =
@@ -239,7 +244,8 @@ async fn reservations_by_id(
     Ok(ids.into_iter().map(with_id).collect())
 }
 
-/// Whether a batch may get the outcome of an earlier attempt, whose commit the standby need not have confirmed.
+/// Whether a batch may get the outcome of an earlier attempt, whose commit the standby need not
+/// have confirmed.
 fn may_replay(batch: &Batch, view: &View) -> bool {
     batch.is_retry || !view.known.is_empty()
 }

@@ -52,7 +52,8 @@ impl SqliteLedger {
         }
     }
 
-    /// Runs a write, unless another process keeps the file locked. It returns whether to wake the consumers of the change feed.
+    /// Runs a write, unless another process keeps the file locked. It returns whether to wake the
+    /// consumers of the change feed.
     async fn write<T, F>(&self, name: &'static str, write: F) -> Result<T, StoreError>
     where
         T: Send + 'static,

@@ -14,8 +14,8 @@ use crate::model::{
     StockRow, StoredLine, Units,
 };
 
-/// An outcome in the table of keyed requests. Of a new reservation only what an amendment can change is stored, because its own row
-/// has the rest.
+/// An outcome in the table of keyed requests. Of a new reservation only what an amendment can
+/// change is stored, because its own row has the rest.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Stored {
@@ -136,7 +136,8 @@ pub(crate) fn parse_location(code: Option<String>) -> Option<String> {
     (place != BACKORDER).then_some(place)
 }
 
-/// The column `elsewhere` of a stock row. The backorders are one of its entries, so that the default location has the rest of the totals.
+/// The column `elsewhere` of a stock row. The backorders are one of its entries, so that the
+/// default location has the rest of the totals.
 pub(super) fn elsewhere(row: &StockRow) -> Option<String> {
     let mut places: BTreeMap<&str, Units> = row
         .elsewhere

@@ -181,7 +181,8 @@ pub(super) async fn an_amendment_moves_only_the_difference_or_nothing(subject: S
     );
 }
 
-/// The reservations begin without a stock row that could order their changes. The audit after the case checks the movements.
+/// The reservations begin without a stock row that could order their changes. The audit after the
+/// case checks the movements.
 pub(super) async fn only_one_of_the_changes_that_require_a_version_succeeds(subject: Subject) {
     subject.receive("A", 100).await;
     let stock = &subject.stock;

@@ -123,7 +123,8 @@ pub(super) async fn a_late_count_follows_its_product_through_renames(subject: Su
         subject.sell(&[(from, 2)]).await;
         subject.rename(from, Some(to)).await.expect("renamed");
     }
-    // Another product takes the first SKU, and must not get the units that were counted for the first one.
+    // Another product takes the first SKU, and must not get the units that were counted for the
+    // first one.
     let taken_at = subject.moment().await;
     subject.receive("A", 50).await;
     assert_eq!(

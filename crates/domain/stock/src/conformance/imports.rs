@@ -85,7 +85,8 @@ pub(super) async fn a_later_import_replaces_the_unshipped_orders_of_another_shop
 }
 
 pub(super) async fn two_files_with_the_same_orders_do_not_double_them(subject: Subject) {
-    // A product file has the quantity -3, and the inventory file has 1 unit on hand with 4 committed ones.
+    // A product file has the quantity -3, and the inventory file has 1 unit on hand with 4
+    // committed ones.
     import(&subject, "A", None, 0, 3).await;
     assert_eq!(imported(&subject).await.lines[0].backordered, 3);
     import(&subject, "A", Some("default"), 1, 4).await;

@@ -90,7 +90,8 @@ pub(super) async fn a_late_count_applies_what_occurred_after_it_once(subject: Su
     adjust_at(&subject, "A", 4, hour(12)).await;
     count_at(&subject, "A", 7, hour(10)).await;
     assert_eq!(subject.counts("A").await, (11, 0));
-    // The warehouse's clock runs ahead, so this is recorded before the time of the count that precedes it.
+    // The warehouse's clock runs ahead, so this is recorded before the time of the count that
+    // precedes it.
     let soon = hour(24).saturating_add(Duration::from_secs(3));
     adjust_at(
         &subject,

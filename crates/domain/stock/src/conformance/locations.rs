@@ -22,7 +22,8 @@ pub(super) fn allocated(reservation: &Reservation) -> String {
     all.collect::<Vec<_>>().join(", ")
 }
 
-/// Other systems have checked the sum of all locations, and then reserved everything at the first one.
+/// Other systems have checked the sum of all locations, and then reserved everything at the first
+/// one.
 pub(super) async fn a_cart_prefers_one_location_and_is_split_otherwise(subject: Subject) {
     subject.open(&["berlin", "paris"]).await;
     for (sku, location, units) in [("A", "berlin", 3), ("A", "paris", 2), ("B", "paris", 1)] {

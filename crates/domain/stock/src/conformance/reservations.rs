@@ -80,7 +80,8 @@ pub(super) async fn opposite_line_orders_on_two_servers_never_fail(subject: Subj
     for sku in ["A", "B", "C"] {
         subject.receive(sku, 1_000).await;
     }
-    // With a single attempt, a deadlock is an error. The optimistic strategy needs retries by design.
+    // With a single attempt, a deadlock is an error. The optimistic strategy needs retries by
+    // design.
     let strategy = subject.stock.config().strategy;
     let is_optimistic = strategy == Strategy::Optimistic;
     let config = StockConfig {

@@ -184,7 +184,8 @@ pub(super) async fn an_expired_cart_does_not_get_another_product_with_its_sku(su
 
 pub(super) async fn exactly_one_of_a_payment_and_the_release_of_its_cart_wins(subject: Subject) {
     subject.receive("A", 1_000).await;
-    // Without this reservation the database would reject a second release, because less than nothing would be reserved.
+    // Without this reservation the database would reject a second release, because less than
+    // nothing would be reserved.
     subject.hold(&[("A", 100)]).await;
     let mut sold = 0;
     for round in 0..12 {

@@ -78,7 +78,8 @@ pub(super) async fn a_cart_is_confirmed_and_shipped_together_or_not_at_all(subje
     assert_eq!(subject.counts("A").await, (0, 0));
 }
 
-/// Other systems have shipped the units of another order, or have tied an order to a warehouse that lacks them.
+/// Other systems have shipped the units of another order, or have tied an order to a warehouse that
+/// lacks them.
 pub(super) async fn another_location_ships_only_its_unallocated_units(subject: Subject) {
     subject.open(&["berlin", "paris"]).await;
     subject.receive_at("A", "berlin", 2).await;

@@ -14,7 +14,8 @@ fn totals(order: &Reservation) -> String {
     lines.join(", ")
 }
 
-/// The totals of the only reservation, which must be the same when it is read and when it is listed.
+/// The totals of the only reservation, which must be the same when it is read and when it is
+/// listed.
 async fn stored_totals(subject: &Subject) -> String {
     let filter = ReservationFilter::default();
     let page = subject.stock.reservations(&filter, None, 1).await;

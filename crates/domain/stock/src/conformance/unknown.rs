@@ -5,7 +5,8 @@ use stanchion_store::StoreError;
 use super::{Fault, Faulty, Subject, adjust, config, key, over, parcel, reserve, reserve_with};
 use crate::{Adjust, Configure, Stock, StockConfig, StockError};
 
-/// Makes each kind of change once, each behind a new fault. The resulting figures show whether each happened once.
+/// Makes each kind of change once, each behind a new fault. The resulting figures show whether each
+/// happened once.
 async fn every_change_once(subject: &Subject, fault: fn(AtomicU32) -> Fault) {
     // The same subject with a new fault in front of its first server.
     let faulty = || {

@@ -1,10 +1,12 @@
 //! The choice of locations for the units that a cart needs.
 //!
-//! Suppose that Berlin has a tent, and Paris has a tent and a stove. A cart with both is served from Paris even if Berlin has the higher
-//! priority, because that is one parcel. Only if no location has everything is the cart split, in the order of the locations.
+//! Suppose that Berlin has a tent, and Paris has a tent and a stove. A cart with both is served
+//! from Paris even if Berlin has the higher priority, because that is one parcel. Only if no
+//! location has everything is the cart split, in the order of the locations.
 //!
-//! Backorders need one more rule. If 3 units are backordered and 5 arrive in Berlin, only 2 of them are free, although Berlin
-//! itself has no reservation. So a cart never takes more units from stock than the SKU has available in total.
+//! Backorders need one more rule. If 3 units are backordered and 5 arrive in Berlin, only 2 of them
+//! are free, although Berlin itself has no reservation. So a cart never takes more units from stock
+//! than the SKU has available in total.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +18,8 @@ use super::{Decider, Entry};
 use crate::model::{BACKORDER, HeldLine, MovementKind, Reservation, State, Units};
 
 impl Decider {
-    /// Returns the largest number of further units of a SKU that a cart can get from these locations.
+    /// Returns the largest number of further units of a SKU that a cart can get from these
+    /// locations.
     pub(super) fn obtainable(
         &self,
         sku: &str,
@@ -68,7 +71,8 @@ impl Decider {
         })
     }
 
-    /// Returns the locations that a reservation may use, in order. Those that it uses already come first, to avoid another parcel.
+    /// Returns the locations that a reservation may use, in order. Those that it uses already come
+    /// first, to avoid another parcel.
     pub(super) fn candidates<'a>(
         &'a self,
         listed: &'a [String],
@@ -90,7 +94,8 @@ impl Decider {
         locations
     }
 
-    /// Returns the number of units of a SKU at these locations that are allocated to no reservation.
+    /// Returns the number of units of a SKU at these locations that are allocated to no
+    /// reservation.
     pub(super) fn unallocated(&self, sku: &str, locations: &[String]) -> i64 {
         let each = locations
             .iter()
@@ -98,8 +103,9 @@ impl Decider {
         each.sum()
     }
 
-    /// Returns how many of its units at a place an unpaid cart may move. A backordered or missing unit leaves none behind, so it can only
-    /// take an [unallocated](Self::unallocated) one that the confirmed backorders do not need.
+    /// Returns how many of its units at a place an unpaid cart may move. A backordered or missing
+    /// unit leaves none behind, so it can only take an [unallocated](Self::unallocated) one that
+    /// the confirmed backorders do not need.
     pub(super) fn movable_by_cart(&self, sku: &str, place: &str, units: i64) -> i64 {
         let missing = (-self.units(sku, place).available()).max(0);
         let owed = self.units(sku, BACKORDER).confirmed;
@@ -111,14 +117,15 @@ impl Decider {
         }
     }
 
-    /// Returns the number of units of a SKU at a location that no order has. They go to the first cart that is paid for.
+    /// Returns the number of units of a SKU at a location that no order has. They go to the first
+    /// cart that is paid for.
     pub(super) fn unconfirmed(&self, sku: &str, location: &str) -> i64 {
         let units = self.units(sku, location);
         (units.on_hand - units.confirmed).max(0)
     }
 
-    /// Returns the unshipped units of a part by place, in the order in which it gives them up: first backorders, then units at short
-    /// locations, and then the last allocations.
+    /// Returns the unshipped units of a part by place, in the order in which it gives them up:
+    /// first backorders, then units at short locations, and then the last allocations.
     pub(super) fn weakest_first(&self, part: &HeldLine) -> Vec<(String, i64)> {
         let unshipped = part.unshipped();
         let mut places: Vec<_> = unshipped
@@ -129,9 +136,11 @@ impl Decider {
         places
     }
 
-    /// Moves up to `quantity` promised units of a part from a place to the `targets`, and returns their number.
+    /// Moves up to `quantity` promised units of a part from a place to the `targets`, and returns
+    /// their number.
     ///
-    /// The units are promised already, so a target only needs [unallocated](Self::unallocated) ones. [`BACKORDER`] takes any number.
+    /// The units are promised already, so a target only needs [unallocated](Self::unallocated)
+    /// ones. [`BACKORDER`] takes any number.
     pub(super) fn reallocate(
         &mut self,
         owner: Owner,

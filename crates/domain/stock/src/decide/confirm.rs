@@ -1,7 +1,8 @@
 //! The payment of a cart.
 //!
-//! A hold is not proof that the units exist: two carts may hold a tent each when a count finds only one. So a confirmation looks at the shelf
-//! again. It ignores the other carts, and the first customer to pay gets the tent.
+//! A hold is not proof that the units exist: two carts may hold a tent each when a count finds only
+//! one. So a confirmation looks at the shelf again. It ignores the other carts, and the first
+//! customer to pay gets the tent.
 
 use super::allocate::{Owner, owned};
 use super::hold::SafetyStock;
@@ -13,7 +14,8 @@ use crate::model::{
 };
 
 impl Decider {
-    /// Confirms the `paid` lines of a held or expired cart, or all of them. Returns an outcome only if the batch lacks a row.
+    /// Confirms the `paid` lines of a held or expired cart, or all of them. Returns an outcome only
+    /// if the batch lacks a row.
     pub(super) fn confirm(
         &mut self,
         cart: &mut Reservation,
@@ -68,7 +70,8 @@ impl Decider {
         Ok(None)
     }
 
-    /// Reserves the lines of an expired cart like new ones, unless their SKUs have been given up since.
+    /// Reserves the lines of an expired cart like new ones, unless their SKUs have been given up
+    /// since.
     fn hold_again(
         &mut self,
         cart: &mut Reservation,
@@ -105,8 +108,9 @@ impl Decider {
         check_none_short(gone).map(|()| None)
     }
 
-    /// Confirms as many units of a part as possible, and returns their number. If it is too low, the caller has to undo the movements.
-    /// Until then they keep the cart's other lines from counting on the same units.
+    /// Confirms as many units of a part as possible, and returns their number. If it is too low,
+    /// the caller has to undo the movements. Until then they keep the cart's other lines from
+    /// counting on the same units.
     fn confirm_part(
         &mut self,
         owner: Owner,

@@ -1,8 +1,9 @@
 //! Counts of a shelf.
 //!
-//! The warehouse counts 12 tents at 6:00, ships 5 at 7:00, and its report reaches us at 8:00. Setting `on_hand` to 12 would put the shipped
-//! tents back on sale, so the count is applied as of its time: 12, and then the movements since, which makes 7. If the same report comes
-//! again, or an older one, it tells us nothing new.
+//! The warehouse counts 12 tents at 6:00, ships 5 at 7:00, and its report reaches us at 8:00.
+//! Setting `on_hand` to 12 would put the shipped tents back on sale, so the count is applied as of
+//! its time: 12, and then the movements since, which makes 7. If the same report comes again, or an
+//! older one, it tells us nothing new.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -59,7 +60,8 @@ impl Decider {
         };
         self.record_count(sku, location, counted_at);
         let mut entry = Entry::on_shelf(MovementKind::Counted, location, delta, reason);
-        // More units have left than the count found, so a delivery may be unreported. The shortfall begins right after the count.
+        // More units have left than the count found, so a delivery may be unreported. The shortfall
+        // begins right after the count.
         if updated < 0 {
             entry.unapplied_delta = updated;
             entry.occurred_at = count
@@ -102,7 +104,8 @@ impl Decider {
             if at > self.now.saturating_add(CLOCK_SKEW) || self.now.since(at) > MAX_COUNT_AGE {
                 return Err(Refusal::CountTime);
             }
-            // A write-off that stopped at 0 may only mean "all of them", so an earlier count cannot be brought up to date.
+            // A write-off that stopped at 0 may only mean "all of them", so an earlier count cannot
+            // be brought up to date.
             let has_stopped = history.shortfalls(at).keys().any(|left_at| *left_at > at);
             if history.last.counted_at >= Some(at) || has_stopped {
                 return Err(Refusal::Superseded);
@@ -123,10 +126,12 @@ impl Decider {
         Ok(())
     }
 
-    /// Sets the units of the SKU's imported reservation at the location of a count, or its backorders if the count has none.
+    /// Sets the units of the SKU's imported reservation at the location of a count, or its
+    /// backorders if the count has none.
     ///
-    /// An available quantity of -2 says only that two units are missing. If an inventory file has listed 5 committed units there, they
-    /// stay, and 3 are on hand. Returns the number of such kept units that are not on the shelf.
+    /// An available quantity of -2 says only that two units are missing. If an inventory file has
+    /// listed 5 committed units there, they stay, and 3 are on hand. Returns the number of such
+    /// kept units that are not on the shelf.
     fn import_orders(&mut self, count: &Count, unshipped: i64, id: Uuid) -> Result<i64, Refusal> {
         let sku = &count.sku;
         let place = count.location.as_deref().unwrap_or(BACKORDER);
@@ -202,8 +207,9 @@ impl Decider {
     }
 }
 
-/// Returns the time to record for a quantity that only repeats ours. It is as early as possible, so that it hides no late report, but it
-/// still keeps the same sheet, or a file for first counts, from applying after the units have been sold.
+/// Returns the time to record for a quantity that only repeats ours. It is as early as possible, so
+/// that it hides no late report, but it still keeps the same sheet, or a file for first counts,
+/// from applying after the units have been sold.
 fn time_of_repetition(count: &Count) -> Timestamp {
     let just_after = |export: Timestamp| export.saturating_add(Duration::from_micros(1));
     count

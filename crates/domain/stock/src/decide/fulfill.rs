@@ -1,12 +1,15 @@
 //! Shipments and returns.
 //!
-//! A caller without lines asks what can leave, and gets only the units that are on the shelf. A caller that names lines reports a parcel
-//! that has left. If Berlin ships the tent that was allocated there, we record that even though our `on_hand` is 0, because the last count
-//! may have missed the packed parcel. Neither can take units at another location that are allocated to someone else.
+//! A caller without lines asks what can leave, and gets only the units that are on the shelf. A
+//! caller that names lines reports a parcel that has left. If Berlin ships the tent that was
+//! allocated there, we record that even though our `on_hand` is 0, because the last count may have
+//! missed the packed parcel. Neither can take units at another location that are allocated to
+//! someone else.
 //!
-//! The report may not say where the parcel came from. If Berlin has no tent and Paris has a free one, we take that of Paris: it may be the
-//! order's own tent after a transfer, and booking the parcel in Berlin would put it on sale again. A wrong guess only hides one tent until
-//! Paris is counted.
+//! The report may not say where the parcel came from. If Berlin has no tent and Paris has a free
+//! one, we take that of Paris: it may be the order's own tent after a transfer, and booking the
+//! parcel in Berlin would put it on sale again. A wrong guess only hides one tent until Paris is
+//! counted.
 
 use stanchion_kernel::Timestamp;
 
@@ -87,11 +90,13 @@ impl Decider {
             line.fulfilled = fulfilled;
             has_shipped |= shipped > 0;
         }
-        // A transfer can have taken the order's units to any location, whichever ones it was reserved for.
+        // A transfer can have taken the order's units to any location, whichever ones it was
+        // reserved for.
         if location.is_none() {
             shipment.suppliers.extend_from_slice(&self.locations);
         }
-        // These come last, because they can do without the free units that the backorders of a later line need.
+        // These come last, because they can do without the free units that the backorders of a
+        // later line need.
         let parts = order.lines.iter_mut().flat_map(HeldLine::parts_mut);
         for (part, quantity) in parts.zip(unshelved) {
             self.ship_unshelved(part, quantity, &shipment);
@@ -102,8 +107,9 @@ impl Decider {
         check_none_short(short)
     }
 
-    /// Returns a location that can supply a reported parcel without free units, because its last count no longer included them. If there
-    /// are several suppliers, that must hold for all of them.
+    /// Returns a location that can supply a reported parcel without free units, because its last
+    /// count no longer included them. If there are several suppliers, that must hold for all of
+    /// them.
     fn counted_supplier<'a>(&self, sku: &str, shipment: &'a Shipment<'_>) -> Option<&'a String> {
         let is_counted = |code: &String| self.is_counted_since(sku, code, shipment.occurred_at);
         shipment
@@ -112,7 +118,8 @@ impl Decider {
             .filter(|_| shipment.is_reported && shipment.suppliers.iter().all(is_counted))
     }
 
-    /// Returns the number of units of a part that can ship, if `exempt` of those that have to move need no stock.
+    /// Returns the number of units of a part that can ship, if `exempt` of those that have to move
+    /// need no stock.
     fn shippable(&self, part: &HeldLine, shipment: &Shipment<'_>, exempt: i64) -> i64 {
         let mut ready = 0;
         let mut movable = 0;
@@ -130,8 +137,9 @@ impl Decider {
         ready + movable.min(exempt + self.unallocated(&part.sku, &shipment.suppliers))
     }
 
-    /// Ships units of a part that are [shippable](Self::shippable), starting with its own. Returns the number of those that are reported
-    /// but not on their shelf, which are left to [`Self::ship_unshelved`].
+    /// Ships units of a part that are [shippable](Self::shippable), starting with its own. Returns
+    /// the number of those that are reported but not on their shelf, which are left to
+    /// [`Self::ship_unshelved`].
     fn ship(&mut self, part: &mut HeldLine, quantity: i64, shipment: &Shipment<'_>) -> i64 {
         part.fulfilled += quantity;
         let lacking = quantity - self.shippable(part, shipment, 0);
@@ -161,7 +169,8 @@ impl Decider {
         unshelved
     }
 
-    /// Ships units from a [counted supplier](Self::counted_supplier). They move there as imported ones, which need no stock.
+    /// Ships units from a [counted supplier](Self::counted_supplier). They move there as imported
+    /// ones, which need no stock.
     fn ship_from_counted(
         &mut self,
         part: &mut HeldLine,
@@ -185,9 +194,11 @@ impl Decider {
         }
     }
 
-    /// Ships allocated units that are not on their shelf. Free units replace them as far as possible.
+    /// Ships allocated units that are not on their shelf. Free units replace them as far as
+    /// possible.
     fn ship_unshelved(&mut self, part: &mut HeldLine, quantity: i64, shipment: &Shipment<'_>) {
-        // A location that was counted since would lose nothing, so a wrong guess there would leave the units on sale.
+        // A location that was counted since would lose nothing, so a wrong guess there would leave
+        // the units on sale.
         let mut guess = shipment.clone();
         guess
             .suppliers
@@ -197,7 +208,8 @@ impl Decider {
         self.ship_allocated(part, quantity - replaced, shipment, true);
     }
 
-    /// Ships up to `quantity` free units instead of those at the replaced places, and returns their number.
+    /// Ships up to `quantity` free units instead of those at the replaced places, and returns their
+    /// number.
     fn ship_from_suppliers(
         &mut self,
         part: &mut HeldLine,

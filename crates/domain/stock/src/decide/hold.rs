@@ -1,7 +1,8 @@
 //! The units that carts hold.
 //!
-//! A cart with a camping kit and a tent needs two tents, although each line alone would pass with one. So the lines are expanded into
-//! their parts first, and all parts of a SKU draw on the same units.
+//! A cart with a camping kit and a tent needs two tents, although each line alone would pass with
+//! one. So the lines are expanded into their parts first, and all parts of a SKU draw on the same
+//! units.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -25,7 +26,8 @@ pub(super) struct Cart<'a> {
     pub(super) safety_stock: SafetyStock,
 }
 
-/// Whether a hold may take the safety stock. A confirmation always may, because its customer has paid.
+/// Whether a hold may take the safety stock. A confirmation always may, because its customer has
+/// paid.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum SafetyStock {
     Kept,
@@ -53,7 +55,8 @@ impl Decider {
             locations: cart.locations.to_vec(),
             ..Reservation::held(id, lines, cart.reference.map(str::to_owned), now, ttl)
         };
-        // An earlier attempt made it. The caller gets its first state, unless that is no longer known.
+        // An earlier attempt made it. The caller gets its first state, unless that is no longer
+        // known.
         if let Some(made) = self.reservations.get(&id) {
             let requested = cart.lines.iter().map(|line| (&line.sku, line.quantity, 0));
             let current = made.lines.iter();
@@ -77,7 +80,8 @@ impl Decider {
         Ok(Outcome::Reserved(made))
     }
 
-    /// Replaces the lines of a cart, and reserves or releases the difference. Returns [`Outcome::Unexpanded`] if it needs more rows.
+    /// Replaces the lines of a cart, and reserves or releases the difference. Returns
+    /// [`Outcome::Unexpanded`] if it needs more rows.
     pub(super) fn replace_lines(
         &mut self,
         cart: &mut Reservation,
@@ -102,8 +106,8 @@ impl Decider {
 
     /// Returns the `wanted` lines with their components, but without allocations.
     ///
-    /// A line that does not grow keeps its record, so that it is never refused. Any other follows the current components and switches as
-    /// a whole.
+    /// A line that does not grow keeps its record, so that it is never refused. Any other follows
+    /// the current components and switches as a whole.
     fn expand(&self, old: &[HeldLine], wanted: &Lines) -> Result<Vec<HeldLine>, Refusal> {
         let mut lines = Vec::with_capacity(wanted.iter().len());
         for wanted @ Line { sku, quantity } in wanted.iter() {
@@ -150,7 +154,8 @@ impl Decider {
         Ok(lines)
     }
 
-    /// Allocates the `new` lines, and reserves and releases the difference to the `old` ones. A refusal changes no stock.
+    /// Allocates the `new` lines, and reserves and releases the difference to the `old` ones. A
+    /// refusal changes no stock.
     pub(super) fn hold(
         &mut self,
         id: Uuid,
@@ -159,8 +164,8 @@ impl Decider {
         listed: &[String],
         safety_stock: SafetyStock,
     ) -> Result<(), Refusal> {
-        // Each part keeps its own units. Those that it no longer needs are spare, so that a customer who replaces the kit with its tent
-        // keeps that tent.
+        // Each part keeps its own units. Those that it no longer needs are spare, so that a
+        // customer who replaces the kit with its tent keeps that tent.
         let mut spare: BTreeMap<String, Lot> = BTreeMap::new();
         for line in old {
             let mut successor = new.iter_mut().find(|new| new.sku == line.sku);
@@ -193,9 +198,11 @@ impl Decider {
         Ok(())
     }
 
-    /// Returns the number of units of each SKU that the lines need beyond their own and the `spare` ones, or names all short lines.
+    /// Returns the number of units of each SKU that the lines need beyond their own and the `spare`
+    /// ones, or names all short lines.
     ///
-    /// Single products get their units before bundles. A cart with the `available` quantity of each short line would succeed.
+    /// Single products get their units before bundles. A cart with the `available` quantity of each
+    /// short line would succeed.
     fn demand<'a>(
         &self,
         lines: &'a [HeldLine],
@@ -245,7 +252,8 @@ impl Decider {
         Ok(demand)
     }
 
-    /// Adds a movement for each SKU and place at which the `new` lines hold other units than the `old` ones.
+    /// Adds a movement for each SKU and place at which the `new` lines hold other units than the
+    /// `old` ones.
     fn move_holds(&mut self, id: Uuid, old: &[HeldLine], new: &[HeldLine]) {
         let mut deltas: BTreeMap<(&str, &str), i64> = BTreeMap::new();
         for (lines, sign) in [(old, -1), (new, 1)] {

@@ -1,7 +1,8 @@
 //! Changes of what a SKU stands for: it becomes a bundle, gets another name, or is given up.
 //!
-//! The rules for bundles involve several SKUs. For example, `KIT` must not gain the component `TENT` while `TENT` itself becomes a
-//! bundle. Both commands write the row of `TENT`, because a component counts its bundles, so one of them sees the other.
+//! The rules for bundles involve several SKUs. For example, `KIT` must not gain the component
+//! `TENT` while `TENT` itself becomes a bundle. Both commands write the row of `TENT`, because a
+//! component counts its bundles, so one of them sees the other.
 
 use super::{Decider, Entry, new_row};
 use crate::model::{
@@ -54,8 +55,8 @@ impl Decider {
         Ok(Outcome::Changed(row.clone()))
     }
 
-    /// Moves everything from one SKU to another, or writes it off. `bundles` must be all bundles that contain `from`. The
-    /// outcome has the row of `from` as it was before.
+    /// Moves everything from one SKU to another, or writes it off. `bundles` must be all bundles
+    /// that contain `from`. The outcome has the row of `from` as it was before.
     pub(super) fn rename(
         &mut self,
         from: &str,
@@ -142,7 +143,8 @@ impl Decider {
         }
     }
 
-    /// Removes the units and the settings of a row, and starts its next epoch, which it returns. A SKU without a row gets one for that.
+    /// Removes the units and the settings of a row, and starts its next epoch, which it returns. A
+    /// SKU without a row gets one for that.
     fn give_up(&mut self, old: &StockRow, kind: MovementKind, reason: &str) -> i64 {
         let defaults = self.defaults;
         let row = self.move_units(&old.sku, old, kind, reason);
@@ -165,8 +167,9 @@ impl Decider {
         };
     }
 
-    /// Subtracts the units of `source` from its own SKU, or adds them to another one. The last movement does the same for the backorder
-    /// limit, and shows the change in the ledger even if there are no units.
+    /// Subtracts the units of `source` from its own SKU, or adds them to another one. The last
+    /// movement does the same for the backorder limit, and shows the change in the ledger even if
+    /// there are no units.
     fn move_units(
         &mut self,
         sku: &str,

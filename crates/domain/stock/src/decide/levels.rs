@@ -30,7 +30,8 @@ impl Decider {
         Ok(Outcome::Changed(self.restock(&adjust.sku, entry)))
     }
 
-    /// Applies a correction. If more units have left than there were, the rest becomes a [shortfall](super::report), as after a count.
+    /// Applies a correction. If more units have left than there were, the rest becomes a
+    /// [shortfall](super::report), as after a count.
     fn correct(&mut self, adjust: &Adjust, current: &StockRow, location: &str) -> StockRow {
         let applied = adjust.delta.max(-current.on_hand_at(location));
         let reason = adjust.reason.as_deref();
@@ -95,7 +96,8 @@ impl Decider {
         } else {
             self.change(sku, entry);
         }
-        // The entries of deleted locations keep old files from undoing sales, but they must not pile up without a bound.
+        // The entries of deleted locations keep old files from undoing sales, but they must not
+        // pile up without a bound.
         if let Some(row) = self.rows.get_mut(sku).and_then(|slot| slot.now.as_mut())
             && row.elsewhere.len() > 2 * MAX_LOCATIONS
         {
@@ -107,7 +109,8 @@ impl Decider {
     }
 }
 
-/// Checks that a location has the units that it loses, or that the SKU has room for those that it gains.
+/// Checks that a location has the units that it loses, or that the SKU has room for those that it
+/// gains.
 pub(super) fn check_bounds(row: &StockRow, location: &str, delta: i64) -> Result<(), Refusal> {
     let everywhere = row.on_hand + row.unsellable.values().sum::<i64>();
     let allowed = -row.on_hand_at(location)..=MAX_ON_HAND - everywhere;

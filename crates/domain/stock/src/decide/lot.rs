@@ -2,9 +2,11 @@
 
 use crate::model::{Allocation, HeldLine};
 
-/// Units in the order in which a customer wants to keep them: those in stock before backordered ones.
+/// Units in the order in which a customer wants to keep them: those in stock before backordered
+/// ones.
 ///
-/// Reductions and partial confirmations both keep the front of this order, so they give up backordered units first.
+/// Reductions and partial confirmations both keep the front of this order, so they give up
+/// backordered units first.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Lot {
     in_stock: Vec<Allocation>,
@@ -72,7 +74,8 @@ impl Lot {
         taken
     }
 
-    /// Like [`Lot::take`], but starts with the units that exist. After a count, a location may have `covered` fewer than were held there.
+    /// Like [`Lot::take`], but starts with the units that exist. After a count, a location may have
+    /// `covered` fewer than were held there.
     pub(super) fn take_covered(&mut self, quantity: i64, covered: impl Fn(&str) -> i64) -> Self {
         if quantity >= self.quantity() {
             return std::mem::take(self);

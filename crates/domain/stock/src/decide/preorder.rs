@@ -1,11 +1,14 @@
 //! Preorders: a backorder limit that can be used only once.
 //!
-//! A shop has ordered 20 tents from its supplier, and sells them in advance with a backorder limit of 20. When they arrive, an ordinary
-//! limit would let it sell 20 more. So the arriving units take the place of the allotment.
+//! A shop has ordered 20 tents from its supplier, and sells them in advance with a backorder limit
+//! of 20. When they arrive, an ordinary limit would let it sell 20 more. So the arriving units take
+//! the place of the allotment.
 //!
-//! A count can see a delivery before it is booked, but it shows only the net change. If 10 tents have arrived and 4 of them have shipped,
-//! it finds 6 and lowers the allotment by 6. The other 4 are hidden until the delivery or the shipment is reported. So the row remembers
-//! the arrivals and departures that only counts have seen. If a late report has more, the rest was offset by units that went the other way.
+//! A count can see a delivery before it is booked, but it shows only the net change. If 10 tents
+//! have arrived and 4 of them have shipped, it finds 6 and lowers the allotment by 6. The other 4
+//! are hidden until the delivery or the shipment is reported. So the row remembers the arrivals and
+//! departures that only counts have seen. If a late report has more, the rest was offset by units
+//! that went the other way.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +27,8 @@ struct Changes {
 }
 
 impl Changes {
-    /// Returns the number of units that we now know to have arrived, and updates the row's memory of counts.
+    /// Returns the number of units that we now know to have arrived, and updates the row's memory
+    /// of counts.
     fn settle(&self, row: &mut StockRow) -> i64 {
         let arrivals = row.counted_arrivals + self.counted.max(0) - self.already_counted.max(0);
         let departures = row.counted_departures - self.counted.min(0) + self.already_counted.min(0);
@@ -36,8 +40,9 @@ impl Changes {
 }
 
 impl Decider {
-    /// Lowers each allotment by the units that one command has added, and updates the row in its outcome. The movements from
-    /// `first_movement` on are added up, so that the two sides of a transfer cancel out.
+    /// Lowers each allotment by the units that one command has added, and updates the row in its
+    /// outcome. The movements from `first_movement` on are added up, so that the two sides of a
+    /// transfer cancel out.
     pub(super) fn lower_allotments(&mut self, first_movement: usize, outcome: &mut Outcome) {
         let mut by_sku: BTreeMap<String, Changes> = BTreeMap::new();
         for movement in &self.plan.movements[first_movement..] {
@@ -80,8 +85,9 @@ impl Decider {
         }
     }
 
-    /// Takes a correction, and the wrong count that it undoes, out of the row's memory. They would otherwise pass for an arrival and a
-    /// departure, which could hide real ones. [`Self::lower_allotments`] adds the correction like any count.
+    /// Takes a correction, and the wrong count that it undoes, out of the row's memory. They would
+    /// otherwise pass for an arrival and a departure, which could hide real ones.
+    /// [`Self::lower_allotments`] adds the correction like any count.
     pub(super) fn forget_corrected_count(&mut self, sku: &str, location: &str, delta: i64) {
         if !self.is_unsellable(location)
             && let Some(row) = self.rows.get_mut(sku).and_then(|slot| slot.now.as_mut())

@@ -1,11 +1,14 @@
 //! Reports that units have arrived or left, which can reach us late and in any order.
 //!
-//! A tent comes back at noon, the evening's count includes it, and the return is recorded on the next day. Adding the tent then would put
-//! two on sale. So a report that a count has already seen enters the ledger, but leaves `on_hand` alone.
+//! A tent comes back at noon, the evening's count includes it, and the return is recorded on the
+//! next day. Adding the tent then would put two on sale. So a report that a count has already seen
+//! enters the ledger, but leaves `on_hand` alone.
 //!
-//! Reports can also overtake each other. Ten tents arrive on an empty shelf at 9:00, and one breaks at 10:00. If the write-off comes first,
-//! it stops at 0, and its movement records the tent as unapplied. We call that a *shortfall*. The late delivery then adds ten tents, and a
-//! second movement takes the broken one. A delivery at 11:00 would keep all its tents, because the broken one was not among them.
+//! Reports can also overtake each other. Ten tents arrive on an empty shelf at 9:00, and one breaks
+//! at 10:00. If the write-off comes first, it stops at 0, and its movement records the tent as
+//! unapplied. We call that a *shortfall*. The late delivery then adds ten tents, and a second
+//! movement takes the broken one. A delivery at 11:00 would keep all its tents, because the broken
+//! one was not among them.
 
 use stanchion_kernel::Timestamp;
 
@@ -14,7 +17,8 @@ use crate::history::{CLOCK_SKEW, History, LastCount, PastMovement, Purpose, Shel
 use crate::model::{MovementKind, Refusal};
 
 impl Decider {
-    /// Records a movement whose change of `on_hand` is the reported one, and applies as much of that as the shelf's history allows.
+    /// Records a movement whose change of `on_hand` is the reported one, and applies as much of
+    /// that as the shelf's history allows.
     pub(super) fn report(&mut self, sku: &str, mut entry: Entry<'_>) {
         let location = entry.place;
         let reported = entry.delta.on_hand;
@@ -34,7 +38,8 @@ impl Decider {
         }
     }
 
-    /// Takes those of the arrived units from the shelf that have left it again before we heard of them.
+    /// Takes those of the arrived units from the shelf that have left it again before we heard of
+    /// them.
     fn settle_shortfalls(
         &mut self,
         sku: &str,
@@ -45,8 +50,8 @@ impl Decider {
         let history = self.history(sku, location);
         let mut earlier = history.shortfalls(arrived_at);
         let later = earlier.split_off(&arrived_at);
-        // An earlier loss may have found the shelf empty only because later shipments were reported first, and took its units.
-        // One of them may be the very shipment that is being taken back.
+        // An earlier loss may have found the shelf empty only because later shipments were reported
+        // first, and took its units. One of them may be the very shipment that is being taken back.
         let taken_back = history
             .movements
             .iter()
@@ -83,7 +88,8 @@ impl Decider {
         Ok(())
     }
 
-    /// Whether a count has seen the units that moved at a time. `None` is now, which is after all counts.
+    /// Whether a count has seen the units that moved at a time. `None` is now, which is after all
+    /// counts.
     pub(super) fn is_counted_since(
         &self,
         sku: &str,
@@ -93,7 +99,8 @@ impl Decider {
         time.is_some() && self.history(sku, location).last.counted_at >= time
     }
 
-    /// Returns the stored history of a shelf for the current command, together with the earlier changes of this batch.
+    /// Returns the stored history of a shelf for the current command, together with the earlier
+    /// changes of this batch.
     pub(super) fn history(&self, sku: &str, location: &str) -> History {
         let Some(purpose) = self.purpose else {
             return History::default();

@@ -1,18 +1,21 @@
 //! Reservations that are open while counting is turned on or off for their SKU.
 //!
-//! A shop sells five mugs without counting them. Then it turns counting on, and finds the five on its shelf, because they have not shipped
-//! yet. If their orders held no units, it would sell these mugs again.
+//! A shop sells five mugs without counting them. Then it turns counting on, and finds the five on
+//! its shelf, because they have not shipped yet. If their orders held no units, it would sell these
+//! mugs again.
 //!
-//! An order is a fact, so it gets its units with the switch, even if that causes a shortage. They are backorders, because nobody knows yet
-//! which location has them. A cart gets its units when it is paid for, and only if they exist. Changing it any earlier would invalidate
-//! the version with which its customer is paying.
+//! An order is a fact, so it gets its units with the switch, even if that causes a shortage. They
+//! are backorders, because nobody knows yet which location has them. A cart gets its units when it
+//! is paid for, and only if they exist. Changing it any earlier would invalidate the version with
+//! which its customer is paying.
 //!
-//! A payment can overlap with the switch: it still reads that mugs are not counted, while the switch does not see its order yet. So its
-//! plan lists the mugs in [`Plan::uncounted`](super::Plan::uncounted). Either the switch waits for that write and finds the order, or the
-//! write fails and the payment is decided again.
+//! A payment can overlap with the switch: it still reads that mugs are not counted, while the
+//! switch does not see its order yet. So its plan lists the mugs in
+//! [`Plan::uncounted`](super::Plan::uncounted). Either the switch waits for that write and finds
+//! the order, or the write fails and the payment is decided again.
 //!
-//! If counting is turned off, no delivery will ever be booked for the backorders. So they take the free units that are left, and the rest
-//! ship without stock, as the line of a new order would.
+//! If counting is turned off, no delivery will ever be booked for the backorders. So they take the
+//! free units that are left, and the rest ship without stock, as the line of a new order would.
 
 use super::allocate::Owner;
 use super::hold::SafetyStock;
@@ -22,7 +25,8 @@ use crate::model::{
 };
 
 impl Decider {
-    /// Reserves the parts of a cart whose SKUs are counted by now. Returns an outcome only if the batch lacks a row.
+    /// Reserves the parts of a cart whose SKUs are counted by now. Returns an outcome only if the
+    /// batch lacks a row.
     pub(super) fn start_counting_cart(
         &mut self,
         cart: &mut Reservation,
@@ -85,7 +89,8 @@ impl Decider {
         }
     }
 
-    /// Returns the number of a part's backorders that can ship without stock, because its SKU is not counted any more.
+    /// Returns the number of a part's backorders that can ship without stock, because its SKU is
+    /// not counted any more.
     pub(super) fn uncounted_backorders(&self, part: &HeldLine) -> i64 {
         if self.uncounted.contains(&part.sku) {
             part.backordered
@@ -94,8 +99,8 @@ impl Decider {
         }
     }
 
-    /// A part is counted as a whole, so the ledger must also explain the units that ship while its SKU is not counted. They take nothing
-    /// from the shelf.
+    /// A part is counted as a whole, so the ledger must also explain the units that ship while its
+    /// SKU is not counted. They take nothing from the shelf.
     pub(super) fn record_uncounted_shipment(
         &mut self,
         owner: Owner,

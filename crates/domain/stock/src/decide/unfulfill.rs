@@ -1,8 +1,9 @@
 //! Shipments that were recorded by mistake.
 //!
-//! The wrong order is marked as shipped on Monday, and someone notices on Wednesday. Its tent has never left, so we treat the correction as
-//! a [late report](super::report) that the tent came back in the moment of its shipment. If Tuesday's count has found the tent, it is
-//! therefore not added a second time. The order gets it back in any case, even if it was sold again in between.
+//! The wrong order is marked as shipped on Monday, and someone notices on Wednesday. Its tent has
+//! never left, so we treat the correction as a [late report](super::report) that the tent came back
+//! in the moment of its shipment. If Tuesday's count has found the tent, it is therefore not added
+//! a second time. The order gets it back in any case, even if it was sold again in between.
 
 use std::collections::BTreeMap;
 
@@ -13,11 +14,13 @@ use super::update::exceeding;
 use super::{Decider, Entry};
 use crate::model::{HeldLine, Lines, MovementKind, Refusal, Reservation, State, Units};
 
-/// The units of a SKU that an order has shipped from one location at one time, without those that were taken back.
+/// The units of a SKU that an order has shipped from one location at one time, without those that
+/// were taken back.
 #[derive(Default)]
 struct Parcel {
     units: i64,
-    /// The units that were reported as leaving the shelf. The others shipped while their SKU was not counted.
+    /// The units that were reported as leaving the shelf. The others shipped while their SKU was
+    /// not counted.
     from_shelf: i64,
 }
 
@@ -103,7 +106,8 @@ impl Decider {
     fn parcels(&self, part: &HeldLine) -> BTreeMap<(Option<Timestamp>, usize), Parcel> {
         let mut parcels = BTreeMap::new();
         for (index, allocation) in part.allocations.iter().enumerate() {
-            // The retention may have removed a shipment. We no longer know what it took, so it comes last and restores nothing.
+            // The retention may have removed a shipment. We no longer know what it took, so it
+            // comes last and restores nothing.
             let forgotten = Parcel {
                 units: allocation.fulfilled,
                 from_shelf: 0,

@@ -27,7 +27,8 @@ impl Decider {
             return Ok(Outcome::Stale);
         }
         let has_changed = reservation.version != seen.version;
-        // The background task has not released it yet. The expiry stays even if the step is refused.
+        // The background task has not released it yet. The expiry stays even if the step is
+        // refused.
         if reservation.state == State::Held && self.now >= reservation.expires_at {
             // The command's author has only come across the expiry, and has not caused it.
             let author = self.author.take();
@@ -68,13 +69,15 @@ impl Decider {
                 Ok(Outcome::Updated(reservation))
             }
             Ok(Some(undecided)) => Ok(undecided),
-            // Without locks, the rows may have been read before the other change, and the reservation after it.
+            // Without locks, the rows may have been read before the other change, and the
+            // reservation after it.
             Err(Refusal::Insufficient { .. }) if has_changed => Ok(Outcome::Stale),
             Err(refusal) => Err(refusal),
         }
     }
 
-    /// Changes a reservation and its stock. Returns an outcome only if the batch lacks a row that the step needs.
+    /// Changes a reservation and its stock. Returns an outcome only if the batch lacks a row that
+    /// the step needs.
     fn take_step(
         &mut self,
         reservation: &mut Reservation,
@@ -140,7 +143,8 @@ impl Decider {
         Ok(None)
     }
 
-    /// Undoes the movements of a step that does not succeed, such as the confirmation of a cart that then cannot ship.
+    /// Undoes the movements of a step that does not succeed, such as the confirmation of a cart
+    /// that then cannot ship.
     fn all_or_nothing(
         &mut self,
         step: impl FnOnce(&mut Self) -> Result<Option<Outcome>, Refusal>,
@@ -180,7 +184,8 @@ impl Decider {
         reservation.state = state;
     }
 
-    /// Plans the next version of a reservation, with the fields that follow from its state. A batch writes each reservation once.
+    /// Plans the next version of a reservation, with the fields that follow from its state. A batch
+    /// writes each reservation once.
     pub(super) fn store(&mut self, mut reservation: Reservation) -> Reservation {
         let id = reservation.id;
         let expected = reservation.version;
@@ -252,7 +257,8 @@ impl Decider {
     }
 }
 
-/// Whether a reservation has units of a SKU whose row the command has not asked for, or that may have had no row then.
+/// Whether a reservation has units of a SKU whose row the command has not asked for, or that may
+/// have had no row then.
 fn needs_other_rows(found: &Reservation, seen: &Reservation) -> bool {
     let is_new = |part: &HeldLine| part.counted && HeldLine::units(&seen.lines, &part.sku) == 0;
     found.lines != seen.lines && found.parts().any(is_new)
@@ -270,7 +276,8 @@ fn is_done(reservation: &Reservation, step: &Step) -> bool {
     }
 }
 
-/// Whether an order was confirmed with these lines, or has exactly them. For any others, a success would promise units that it lacks.
+/// Whether an order was confirmed with these lines, or has exactly them. For any others, a success
+/// would promise units that it lacks.
 fn was_confirmed_with(order: &Reservation, paid: &Lines) -> bool {
     let is_paid = |line: &HeldLine| line.quantity == paid.quantity_of(&line.sku);
     paid.iter().eq(&order.confirmed_lines)
@@ -294,8 +301,9 @@ fn is_allowed(reservation: &Reservation, step: &Step) -> bool {
 
 /// Checks the version that the caller has seen.
 ///
-/// A customer pays for version 3 of a cart. Its expiry makes that 4, the confirmation 5 and the shipment 6. The payment's webhook still
-/// names 3, whether it is late or repeated, and none of these steps has changed what was paid for.
+/// A customer pays for version 3 of a cart. Its expiry makes that 4, the confirmation 5 and the
+/// shipment 6. The payment's webhook still names 3, whether it is late or repeated, and none of
+/// these steps has changed what was paid for.
 fn meets_precondition(
     reservation: &Reservation,
     step: &Step,
@@ -332,7 +340,8 @@ pub(super) fn exceeding(
     (!too_large.is_empty()).then_some(too_large)
 }
 
-/// Describes a line that gets only `available` of its `requested` units, because of the part with the SKU `cause`.
+/// Describes a line that gets only `available` of its `requested` units, because of the part with
+/// the SKU `cause`.
 pub(super) fn short_line(line: &HeldLine, requested: i64, available: i64, cause: &str) -> Short {
     Short {
         sku: line.sku.clone(),

@@ -3,10 +3,12 @@ use std::collections::BTreeSet;
 
 use super::{HeldLine, LineTotals, Reservation};
 
-/// A SKU that a product had before it was renamed, or before it was deleted and [restored](crate::Stock::restore).
+/// A SKU that a product had before it was renamed, or before it was deleted and
+/// [restored](crate::Stock::restore).
 ///
-/// An order for `TENT` can wait for weeks, and come back after months. Meanwhile the product may have become `TENT-2`, and a new one may
-/// have taken `TENT`. Rewriting all old orders would make a rename arbitrarily slow, so each is translated when it is read.
+/// An order for `TENT` can wait for weeks, and come back after months. Meanwhile the product may
+/// have become `TENT-2`, and a new one may have taken `TENT`. Rewriting all old orders would make a
+/// rename arbitrarily slow, so each is translated when it is read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FormerSku {
     /// The old SKU.
@@ -46,7 +48,8 @@ impl Reservation {
                 totals.epoch = name.present_epoch;
             }
         }
-        // Release 0.3 stores a new SKU only in the lines, so they may not have matched their totals until now.
+        // Release 0.3 stores a new SKU only in the lines, so they may not have matched their totals
+        // until now.
         self.update_totals();
     }
 }
@@ -65,6 +68,7 @@ fn follow(lines: &mut [HeldLine], previous: &[FormerSku]) {
         }
         follow(&mut line.components, previous);
     }
-    // A line can take the SKU of a shipped line whose product was deleted. It comes first, so that requests with this SKU mean it.
+    // A line can take the SKU of a shipped line whose product was deleted. It comes first, so that
+    // requests with this SKU mean it.
     lines.sort_by_cached_key(|line| (line.sku.clone(), Reverse(line.epoch)));
 }

@@ -14,20 +14,22 @@ pub struct HeldLine {
     /// had the same SKU before or after it.
     #[serde(skip)]
     pub epoch: i64,
-    /// Number of units, including shipped ones. For a component, this is the total for all bundles in its line.
+    /// Number of units, including shipped ones. For a component, this is the total for all bundles
+    /// in its line.
     pub quantity: i64,
     /// Whether the line reserves stock. It is `false` for an untracked SKU, unless tracking is
     /// turned on and the line is paid for. For a bundle, it is `true` if any component reserves
     /// stock.
     pub counted: bool,
-    /// Number of units that are promised but have no location yet, because they were not in stock. For a bundle, it is the number of
-    /// bundles that lack a component.
+    /// Number of units that are promised but have no location yet, because they were not in stock.
+    /// For a bundle, it is the number of bundles that lack a component.
     pub backordered: i64,
     /// Number of shipped units.
     pub fulfilled: i64,
     /// Number of shipped units that came back.
     pub returned: i64,
-    /// The locations of the units that are not backordered; empty for an uncounted line and for a bundle.
+    /// The locations of the units that are not backordered; empty for an uncounted line and for a
+    /// bundle.
     pub allocations: Vec<Allocation>,
     /// The contents of a bundle when the line was added or last increased, sorted by SKU.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -154,7 +156,8 @@ impl HeldLine {
     }
 }
 
-/// A line in the database. It omits the usual values, so that a line from the default location is just a SKU and a quantity.
+/// A line in the database. It omits the usual values, so that a line from the default location is
+/// just a SKU and a quantity.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct StoredLine {
     sku: String,

@@ -10,7 +10,8 @@ pub const MAX_COMPONENTS: usize = 16;
 /// Largest number of bundles that can contain the same SKU. It is limited because renaming the SKU
 /// updates all of them in one transaction.
 pub const MAX_BUNDLES: i64 = 2_048;
-/// Largest number of different SKUs in a reservation after its bundles are expanded. Each is a row to lock.
+/// Largest number of different SKUs in a reservation after its bundles are expanded. Each is a row
+/// to lock.
 pub const MAX_CART_SKUS: usize = 400;
 /// Longest SKU, in characters.
 pub const MAX_SKU: usize = 64;

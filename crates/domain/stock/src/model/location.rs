@@ -20,7 +20,8 @@ pub struct Location {
     /// Display name: 1 to 200 characters.
     #[schema(example = "Berlin warehouse")]
     pub name: String,
-    /// Reservations try locations with a lower number first. In a tie, `default` comes first, and the others follow by code.
+    /// Reservations try locations with a lower number first. In a tie, `default` comes first, and
+    /// the others follow by code.
     pub priority: i32,
     /// Whether its units are for sale. Use `false` for damaged, quarantined or incoming units,
     /// which are then left out of all totals.
@@ -40,7 +41,8 @@ impl Location {
             && text.chars().all(|c| is_plain(c) || c == '-' || c == '_')
     }
 
-    /// Sorts the stored locations by priority, and adds the default one, which is only stored once it has been changed.
+    /// Sorts the stored locations by priority, and adds the default one, which is only stored once
+    /// it has been changed.
     pub(crate) fn complete(mut stored: Vec<Self>) -> Vec<Self> {
         if stored
             .iter()

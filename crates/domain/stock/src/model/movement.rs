@@ -28,7 +28,8 @@ pub enum MovementKind {
     Reallocated,
     /// Promised units were paid for. They stay on hand until they ship.
     Confirmed,
-    /// Unshipped orders were taken over from another shop system, or from the time when the SKU was not tracked.
+    /// Unshipped orders were taken over from another shop system, or from the time when the SKU was
+    /// not tracked.
     Imported,
     /// Confirmed units were shipped. If `confirmed` rises instead, a shipment was taken back.
     Fulfilled,
@@ -97,7 +98,8 @@ pub struct Movement {
     pub unapplied_delta: i64,
     /// The time at which the units moved; `None` for the time of the movement.
     pub occurred_at: Option<Timestamp>,
-    /// The change of the backorder limit. With it, the audit knows the limit at the time of each promise.
+    /// The change of the backorder limit. With it, the audit knows the limit at the time of each
+    /// promise.
     pub limit_delta: i64,
     /// The reservation that caused the movement.
     pub reservation: Option<Uuid>,
@@ -127,7 +129,8 @@ pub struct LedgerEntry {
     pub reservation_id: Option<Uuid>,
     /// Human-readable reason.
     pub reason: Option<String>,
-    /// Id of the person or program that caused it, such as `key:ID`. Reserving, amending, confirming and expiry have no author.
+    /// Id of the person or program that caused it, such as `key:ID`. Reserving, amending,
+    /// confirming and expiry have no author.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub author_id: Option<String>,
@@ -138,7 +141,8 @@ pub struct LedgerEntry {
     /// Time of the movement, by the database's clock.
     #[schema(value_type = String, format = DateTime)]
     pub at: Timestamp,
-    /// Time at which the units moved, if that was reported. A shipment that is taken back has the time of that shipment.
+    /// Time at which the units moved, if that was reported. A shipment that is taken back has the
+    /// time of that shipment.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime, nullable = false)]
     pub occurred_at: Option<Timestamp>,

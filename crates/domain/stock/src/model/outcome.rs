@@ -4,7 +4,8 @@ use utoipa::ToSchema;
 
 use super::{MAX_BUNDLES, MAX_CART_SKUS, MAX_QUANTITY, Reservation, StockRow};
 
-/// The result of a command. It is stored with the idempotency key, so that a retry gets the same result.
+/// The result of a command. It is stored with the idempotency key, so that a retry gets the same
+/// result.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
@@ -20,7 +21,8 @@ pub enum Outcome {
     Read(StockRow, Option<Timestamp>),
     /// Nothing changed.
     Refused(Refusal),
-    /// The command was not decided, because its reservation or its bundles changed after the caller had read them. This is never stored.
+    /// The command was not decided, because its reservation or its bundles changed after the caller
+    /// had read them. This is never stored.
     Stale,
     /// The command was not decided, because the components of these bundles were not locked. Retry
     /// it with them. This is never stored.
@@ -37,8 +39,8 @@ pub struct Short {
     pub sku: String,
     /// Number of requested units.
     pub requested: i64,
-    /// Number of units that the line can get, including backorders and those that it holds already. Units that another line of the cart
-    /// needs are not included.
+    /// Number of units that the line can get, including backorders and those that it holds already.
+    /// Units that another line of the cart needs are not included.
     pub available: i64,
     /// The scarcest component, if the line is a bundle.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -83,7 +85,8 @@ pub enum Refusal {
         /// The requested id.
         id: Uuid,
     },
-    /// The reservation has expired, and the command is only for a held one. This is never stored under an idempotency key.
+    /// The reservation has expired, and the command is only for a held one. This is never stored
+    /// under an idempotency key.
     #[error("the reservation has expired")]
     Expired {
         /// The reservation.
@@ -101,7 +104,8 @@ pub enum Refusal {
         /// The current reservation.
         reservation: Reservation,
     },
-    /// A confirmation, a shipment or the change of an order names more units than the reservation has for it.
+    /// A confirmation, a shipment or the change of an order names more units than the reservation
+    /// has for it.
     #[error("the request exceeds the reservation: {}", list(.lines))]
     MoreThanReserved {
         /// The lines that are too large. Their `available` is the largest quantity allowed.
@@ -122,7 +126,8 @@ pub enum Refusal {
         /// The SKUs of the lines that are too small or missing.
         skus: Vec<String>,
     },
-    /// Shipped units cannot be restocked or taken back, because their product was deleted or has become a bundle.
+    /// Shipped units cannot be restocked or taken back, because their product was deleted or has
+    /// become a bundle.
     #[error(
         "the shipped product {sku} no longer has a stock: it can only be returned without restocking"
     )]
@@ -159,13 +164,16 @@ pub enum Refusal {
     /// A count is not newer than the last one at its location.
     #[error("the location has a count that is at least as recent")]
     Superseded,
-    /// The time of a count is in the future, or more than [`MAX_COUNT_AGE`](crate::MAX_COUNT_AGE) ago.
+    /// The time of a count is in the future, or more than [`MAX_COUNT_AGE`](crate::MAX_COUNT_AGE)
+    /// ago.
     #[error("`counted_at` must be within the last 7 days, and not in the future")]
     CountTime,
-    /// The location was counted after [`Count::unless_counted_since`](crate::Count::unless_counted_since).
+    /// The location was counted after
+    /// [`Count::unless_counted_since`](crate::Count::unless_counted_since).
     #[error("the location has been counted in the meantime")]
     CountedSince,
-    /// The time at which units moved is in the future. This is never stored under an idempotency key.
+    /// The time at which units moved is in the future. This is never stored under an idempotency
+    /// key.
     #[error("`occurred_at` must not be in the future")]
     FutureTime,
     /// The SKU cannot be written off, because orders have unshipped units of it.
@@ -174,7 +182,8 @@ pub enum Refusal {
         /// The current row.
         current: StockRow,
     },
-    /// A transfer takes more units than are on the shelf, or the SKU would have more than [`MAX_ON_HAND`](crate::MAX_ON_HAND).
+    /// A transfer takes more units than are on the shelf, or the SKU would have more than
+    /// [`MAX_ON_HAND`](crate::MAX_ON_HAND).
     #[error("the change is out of bounds: {} units are on hand at {location}", .current.on_hand_at(.location))]
     OutOfBounds {
         /// The current row.

@@ -86,7 +86,8 @@ pub struct Reservation {
     /// The caller's name for the reservation, such as the id of a cart or an order.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reference: Option<String>,
-    /// The locations from which units may be reserved, in order. Without a list, all locations are tried by priority.
+    /// The locations from which units may be reserved, in order. Without a list, all locations are
+    /// tried by priority.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub locations: Vec<String>,
     /// The lines, sorted by SKU.
@@ -95,7 +96,8 @@ pub struct Reservation {
     /// confirmation, even after the order was reduced or a SKU has changed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub confirmed_lines: Vec<Line>,
-    /// The totals of each line that was confirmed, even if it has been removed since. Carts have none.
+    /// The totals of each line that was confirmed, even if it has been removed since. Carts have
+    /// none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub totals: Vec<LineTotals>,
     /// Time of the reservation, by the database's clock.
@@ -108,7 +110,8 @@ pub struct Reservation {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub confirmed_at: Option<Timestamp>,
-    /// Time of the last change of a fulfilled, released or expired reservation. The retention period starts then.
+    /// Time of the last change of a fulfilled, released or expired reservation. The retention
+    /// period starts then.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub settled_at: Option<Timestamp>,

@@ -21,7 +21,8 @@ pub const MAX_ON_HAND: i64 = 1_000_000_000_000;
 pub struct StockRow {
     /// The SKU.
     pub sku: String,
-    /// Units on the shelves of all sellable locations, including promised ones; 0 to [`MAX_ON_HAND`].
+    /// Units on the shelves of all sellable locations, including promised ones; 0 to
+    /// [`MAX_ON_HAND`].
     pub on_hand: i64,
     /// Promised units: held and confirmed ones, including backorders.
     pub reserved: i64,
@@ -29,9 +30,11 @@ pub struct StockRow {
     pub confirmed: i64,
     /// Version of the row. Each movement raises it by one.
     pub version: i64,
-    /// Stock is reported as low when this many units or fewer are available. With 0, only sold-out stock is reported.
+    /// Stock is reported as low when this many units or fewer are available. With 0, only sold-out
+    /// stock is reported.
     pub low_stock: i64,
-    /// Whether `low_stock` was set for this SKU. Otherwise it is a copy of the [default](crate::DefaultThreshold).
+    /// Whether `low_stock` was set for this SKU. Otherwise it is a copy of the
+    /// [default](crate::DefaultThreshold).
     pub has_own_low_stock: bool,
     /// Number of units that may be promised beyond the stock.
     pub backorder_limit: i64,
@@ -49,9 +52,11 @@ pub struct StockRow {
     pub counted_departures: i64,
     /// When the merchant expects the next delivery. No decision depends on it.
     pub restock_expected_at: Option<Timestamp>,
-    /// Number of available units that new carts cannot take. It does not apply while `backorder_limit` is above 0.
+    /// Number of available units that new carts cannot take. It does not apply while
+    /// `backorder_limit` is above 0.
     pub safety_stock: i64,
-    /// Whether `safety_stock` was set for this SKU. Otherwise it is a copy of the [default](crate::DefaultThreshold).
+    /// Whether `safety_stock` was set for this SKU. Otherwise it is a copy of the
+    /// [default](crate::DefaultThreshold).
     pub has_own_safety_stock: bool,
     /// The version of the last report, such as a count, that left the SKU
     /// [short](StockRow::shortages); 0 if it is not short. The database rejects a shortage without
@@ -73,9 +78,11 @@ pub struct StockRow {
     /// its location runs out. Entries of deleted locations are dropped only once there are more
     /// than 64 entries.
     pub elsewhere: BTreeMap<String, Units>,
-    /// Whether the default location has ever received units. For any location, use [`StockRow::was_stocked`].
+    /// Whether the default location has ever received units. For any location, use
+    /// [`StockRow::was_stocked`].
     pub default_stocked: bool,
-    /// The contents of one unit if the SKU is a bundle, sorted by SKU. A bundle has no units of its own.
+    /// The contents of one unit if the SKU is a bundle, sorted by SKU. A bundle has no units of its
+    /// own.
     pub components: Vec<Line>,
     /// Number of bundles that contain this SKU.
     pub bundle_count: i64,
@@ -172,7 +179,8 @@ impl StockRow {
         self.total().held()
     }
 
-    /// Units that are on hand and not promised, at all sellable locations; negative if more are promised.
+    /// Units that are on hand and not promised, at all sellable locations; negative if more are
+    /// promised.
     #[must_use]
     pub fn available(&self) -> i64 {
         self.total().available()
@@ -198,7 +206,8 @@ impl StockRow {
         self.at(location).on_hand + self.unsellable.get(location).unwrap_or(&0)
     }
 
-    /// The sellable locations at which units are on hand or promised: the default one first, then by code.
+    /// The sellable locations at which units are on hand or promised: the default one first, then
+    /// by code.
     pub fn locations(&self) -> impl Iterator<Item = (&str, Units)> {
         let elsewhere = self.elsewhere.iter().map(|(code, units)| (&**code, *units));
         [(DEFAULT_LOCATION, self.at(DEFAULT_LOCATION))]
@@ -248,7 +257,8 @@ impl StockRow {
             .filter(|(_, missing)| *missing > 0)
     }
 
-    /// Number of [missing](StockRow::shortages) units; 0 unless the SKU or one of its locations is short.
+    /// Number of [missing](StockRow::shortages) units; 0 unless the SKU or one of its locations is
+    /// short.
     #[must_use]
     pub fn shortage(&self) -> i64 {
         let at_locations = self.locations().map(|(_, units)| -units.available().min(0));
@@ -299,7 +309,8 @@ impl StockRow {
         }
     }
 
-    /// Whether two rows differ at most in the values that every sale and every delivery at the default location writes.
+    /// Whether two rows differ at most in the values that every sale and every delivery at the
+    /// default location writes.
     pub(crate) fn has_details_of(&self, other: &Self) -> bool {
         self.backorder_limit == other.backorder_limit
             && self.has_backorder_limit == other.has_backorder_limit

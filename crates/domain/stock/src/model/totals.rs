@@ -1,10 +1,12 @@
 //! What has become of the units of an order.
 //!
-//! A customer pays for three tents and a mug. Support cancels the mug, and the tents get another SKU. The lines of the order now say
-//! nothing about the mug, nor about the SKU under which the shop has recorded the tents' price.
+//! A customer pays for three tents and a mug. Support cancels the mug, and the tents get another
+//! SKU. The lines of the order now say nothing about the mug, nor about the SKU under which the
+//! shop has recorded the tents' price.
 //!
-//! So we also store the lines as they were ordered, and derive the totals from the difference. Unlike counters, they stay correct when a
-//! server of release 0.3 changes the order. If that release has confirmed it, its current lines are all that we know.
+//! So we also store the lines as they were ordered, and derive the totals from the difference.
+//! Unlike counters, they stay correct when a server of release 0.3 changes the order. If that
+//! release has confirmed it, its current lines are all that we know.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -26,7 +28,8 @@ pub struct LineTotals {
     pub epoch: i64,
     /// Number of units that were confirmed.
     pub ordered: i64,
-    /// Number of units that will not ship, because the order was reduced or released. It never falls.
+    /// Number of units that will not ship, because the order was reduced or released. It never
+    /// falls.
     pub canceled: i64,
     /// Number of shipped units, including returned ones. It falls if a shipment is taken back.
     pub fulfilled: i64,
@@ -57,7 +60,8 @@ impl Reservation {
             };
             self.totals = self.lines.iter().map(ordered).collect();
         }
-        // A cart can have one product under both its old and its new SKU, so each line is used only once.
+        // A cart can have one product under both its old and its new SKU, so each line is used only
+        // once.
         let mut lines: Vec<_> = self.lines.iter().collect();
         let removed = HeldLine::default();
         for totals in &mut self.totals {
@@ -78,7 +82,8 @@ impl Reservation {
     }
 }
 
-/// An ordered line in the database. Its `sku` and `epoch` follow renames like those of the current lines.
+/// An ordered line in the database. Its `sku` and `epoch` follow renames like those of the current
+/// lines.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct OrderedLine {
     sku: String,

@@ -1,6 +1,7 @@
--- The version of the first movement of the SKU $1 at or after the time $2, which counts from 1970. Without one, it is the next version.
--- Times rise with versions, so a binary search finds it with 41 lookups. It takes each step that leads to an earlier movement, or to one that
--- the retention has removed.
+-- The version of the first movement of the SKU $1 at or after the time $2, which counts from 1970.
+-- Without one, it is the next version. Times rise with versions, so a binary search finds it with
+-- 41 lookups. It takes each step that leads to an earlier movement, or to one that the retention
+-- has removed.
 WITH RECURSIVE search (earlier, step) AS (
     SELECT CAST(0 AS bigint), CAST(1099511627776 AS bigint)
     UNION ALL

@@ -1,9 +1,11 @@
--- The stock rows after $1 and up to $2 that have new movements. After a rename, those of the new SKU continue the same row of times.
+-- The stock rows after $1 and up to $2 that have new movements. After a rename, those of the new
+-- SKU continue the same row of times.
 SELECT * FROM (
     SELECT s.sku, s.version, s.on_hand - s.confirmed AS unsold, s.backorder_limit, s.safety_stock, t.since, t.days,
         coalesce(f.sku, s.sku) AS first_sku, coalesce(f.epoch, s.epoch) AS first_epoch,
         CASE WHEN t.traced_sku = s.sku AND t.traced_version >= s.epoch THEN t.traced_version
-            -- The product was restored. The write-off that began this epoch has ended its time on sale.
+            -- The product was restored. The write-off that began this epoch has ended its time on
+            -- sale.
             WHEN t.traced_sku = s.sku THEN s.epoch - 1
             ELSE s.epoch END AS known_version
     FROM stanchion_stock.stock AS s

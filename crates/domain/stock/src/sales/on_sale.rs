@@ -1,8 +1,10 @@
 //! For how long each SKU was on sale.
 //!
-//! A mug that sells 20 units in two days, and is then sold out for five, has a demand of ten a day and not of three. So a rate of sales
-//! divides by the time on sale, which the ledger knows. Reading the ledger for each report would be too slow, so we keep the result of the
-//! last [`RATE_DAYS`] days on sale, however long ago they were. A best seller that has been sold out for months then still has its rate.
+//! A mug that sells 20 units in two days, and is then sold out for five, has a demand of ten a day
+//! and not of three. So a rate of sales divides by the time on sale, which the ledger knows.
+//! Reading the ledger for each report would be too slow, so we keep the result of the last
+//! [`RATE_DAYS`] days on sale, however long ago they were. A best seller that has been sold out for
+//! months then still has its rate.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -35,7 +37,8 @@ const SAVE: &str = include_str!("save_times.sql");
 /// The recent periods in which a SKU was on sale. Times are seconds since 1970.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct TimeOnSale {
-    /// The seconds of finished periods for each day. A day's key is its first second on sale, which no time zone changes.
+    /// The seconds of finished periods for each day. A day's key is its first second on sale, which
+    /// no time zone changes.
     days: BTreeMap<i64, i64>,
     /// The start of the current period; `None` while the SKU is sold out.
     since: Option<i64>,
@@ -62,7 +65,8 @@ impl TimeOnSale {
         }
     }
 
-    /// Drops the oldest days that a rate does not need. It drops only whole days, because the sales are counted by days.
+    /// Drops the oldest days that a rate does not need. It drops only whole days, because the sales
+    /// are counted by days.
     fn trim(&mut self, now: i64) {
         let mut total = self.seconds() + self.since.map_or(0, |since| now - since);
         while let Some((_, oldest)) = self.days.first_key_value()
@@ -82,14 +86,16 @@ impl TimeOnSale {
     }
 }
 
-/// The numbers that decide whether a SKU is on sale. Carts are ignored: they hold the last unit only for minutes.
+/// The numbers that decide whether a SKU is on sale. Carts are ignored: they hold the last unit
+/// only for minutes.
 #[derive(Clone, Copy)]
 struct Supply {
     unsold: i64,
     backorder_limit: i64,
     /// The current one, because the ledger does not record it.
     safety_stock: i64,
-    /// The fewest units that a customer buys. The last wheel is of no use if wheels sell only in a kit that needs two.
+    /// The fewest units that a customer buys. The last wheel is of no use if wheels sell only in a
+    /// kit that needs two.
     smallest_sale: i64,
 }
 
@@ -154,7 +160,8 @@ pub(super) async fn trace(store: &Store, progress: &SalesProgress) -> Result<(),
     }
 }
 
-/// Each row is saved with the version that it describes. If it replaces a newer one of another server, the next run reads the gap again.
+/// Each row is saved with the version that it describes. If it replaces a newer one of another
+/// server, the next run reads the gap again.
 async fn update(
     store: &Store,
     page: Vec<Changed>,
@@ -184,7 +191,8 @@ async fn update(
         .await
 }
 
-/// Undoes the new movements one by one, and returns the times from which the SKU was on sale or sold out, the latest first.
+/// Undoes the new movements one by one, and returns the times from which the SKU was on sale or
+/// sold out, the latest first.
 async fn states(
     store: &Store,
     row: &Changed,

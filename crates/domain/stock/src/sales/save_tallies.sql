@@ -1,4 +1,5 @@
--- $1 is [[id, version, old tally, new tally]], and $3 has the same ids. Nothing is saved unless the time zone still is $2.
+-- $1 is [[id, version, old tally, new tally]], and $3 has the same ids. Nothing is saved unless the
+-- time zone still is $2.
 UPDATE stanchion_stock.reservations AS r SET tally = c.value ->> 3, tallied_version = CAST(c.value ->> 1 AS bigint)
 FROM jsonb_array_elements($1::text::jsonb) AS c
 WHERE r.id = ANY (ARRAY[(c.value ->> 0)::uuid]) --? postgres

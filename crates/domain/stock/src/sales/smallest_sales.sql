@@ -1,4 +1,5 @@
--- The components that have never sold alone, each with the fewest units that one of its bundles needs.
+-- The components that have never sold alone, each with the fewest units that one of its bundles
+-- needs.
 SELECT s.sku, min(CAST(c.value ->> 'quantity' AS bigint)) AS units
 FROM stanchion_stock.stock AS b
 CROSS JOIN LATERAL (SELECT value FROM jsonb_array_elements(b.components) LIMIT 16) AS c --? postgres

@@ -1,7 +1,7 @@
 //! Adds the changes of orders to the daily totals.
 //!
-//! Units are sold on the day of the confirmation. If they are canceled later, that day loses them again, so that no day is negative. A
-//! return counts on its own day.
+//! Units are sold on the day of the confirmation. If they are canceled later, that day loses them
+//! again, so that no day is negative. A return counts on its own day.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -94,8 +94,8 @@ pub(super) async fn in_range(
 
 /// Counts orders, and returns the number of those that it has saved.
 ///
-/// They were read without a lock, so the transaction skips those that another server has counted since. It also skips locked ones,
-/// because waiting for one would keep the others locked.
+/// They were read without a lock, so the transaction skips those that another server has counted
+/// since. It also skips locked ones, because waiting for one would keep the others locked.
 pub(super) async fn count(
     store: &Store,
     orders: &[Order],
@@ -145,7 +145,8 @@ pub(super) async fn count(
 }
 
 impl Order {
-    /// Returns all that the order adds to the totals now. Of the `old` entries it keeps the returns, because only they know their times.
+    /// Returns all that the order adds to the totals now. Of the `old` entries it keeps the
+    /// returns, because only they know their times.
     fn entries(
         &self,
         lines: &[HeldLine],
@@ -186,7 +187,8 @@ impl Order {
                         ..blank(component, self.confirmed_at)
                     }),
             );
-            // An order does not record when units came back, but a finished one has the time of its last change.
+            // An order does not record when units came back, but a finished one has the time of its
+            // last change.
             let mut new_return = blank(line, self.settled_at.unwrap_or(progress.now));
             let earlier = old.iter().filter(|entry| entry.name == new_return.name);
             new_return.returned = line.returned - earlier.map(|entry| entry.returned).sum::<i64>();
@@ -200,7 +202,8 @@ impl Order {
     }
 }
 
-/// Adds entries to the changes of their SKUs and of the whole shop, or subtracts them if the `sign` is -1.
+/// Adds entries to the changes of their SKUs and of the whole shop, or subtracts them if the `sign`
+/// is -1.
 fn add(changes: &mut Changes, entries: &[Entry], sign: i64) {
     for entry in entries {
         for name in [entry.name.clone(), Name::default()] {

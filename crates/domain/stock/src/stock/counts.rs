@@ -19,7 +19,8 @@ use crate::request::{Configure, Count, check_reason};
 /// Number of counts that [`Stock::count`] applies in one transaction. Buyers of these SKUs have to
 /// wait until it commits.
 pub const COUNT_CHUNK: usize = 500;
-/// Number of times that a call halves its lines to isolate a lock without a visible holder. Each costs a wait for the lock.
+/// Number of times that a call halves its lines to isolate a lock without a visible holder. Each
+/// costs a wait for the lock.
 const MAX_SPLITS: u32 = 50;
 
 /// The result of a [`Count`].
@@ -33,8 +34,9 @@ pub enum Counted {
     Conflict(StockRow),
     /// The location has a count that is at least as recent, so this one has no effect.
     Superseded,
-    /// The count is refused for another reason, such as [`Refusal::UnknownLocations`], [`Refusal::AmbiguousCount`],
-    /// [`Refusal::AlreadyStocked`], [`Refusal::CountTime`] or [`Refusal::IsBundle`].
+    /// The count is refused for another reason, such as [`Refusal::UnknownLocations`],
+    /// [`Refusal::AmbiguousCount`], [`Refusal::AlreadyStocked`], [`Refusal::CountTime`] or
+    /// [`Refusal::IsBundle`].
     Refused(Refusal),
     /// Another client has locked the row.
     Locked,
@@ -65,7 +67,8 @@ struct Waits {
 }
 
 impl Stock {
-    /// Sets the quantity on hand of many SKUs, and returns a result for each count. Each change is a movement with the `reason`.
+    /// Sets the quantity on hand of many SKUs, and returns a result for each count. Each change is
+    /// a movement with the `reason`.
     ///
     /// Without `tx`, it commits after every [`COUNT_CHUNK`] counts. With `tx`, pass no more than
     /// that before you commit, because the rows stay locked until then. If another client keeps a
@@ -85,7 +88,8 @@ impl Stock {
         self.count_all(counts, reason, tx, None).await
     }
 
-    /// Like [`Stock::count`], and also returns each changed row as it was before and after its count.
+    /// Like [`Stock::count`], and also returns each changed row as it was before and after its
+    /// count.
     ///
     /// # Errors
     /// As for [`Stock::count`].
@@ -162,7 +166,8 @@ impl Stock {
         Ok(results)
     }
 
-    /// Returns the results that [`Stock::count`] would have now, for up to [`COUNT_CHUNK`] counts. It takes no locks and changes nothing.
+    /// Returns the results that [`Stock::count`] would have now, for up to [`COUNT_CHUNK`] counts.
+    /// It takes no locks and changes nothing.
     ///
     /// # Errors
     /// [`StockError::Store`].
@@ -211,7 +216,8 @@ impl Stock {
         Ok(outcomes.into_iter().map(super::row).collect())
     }
 
-    /// Gives the current defaults to those of the SKUs that follow them. Returns `false` if it has left out locked rows.
+    /// Gives the current defaults to those of the SKUs that follow them. Returns `false` if it has
+    /// left out locked rows.
     pub(crate) async fn copy_default_threshold(
         &self,
         mut skus: Vec<String>,
@@ -235,7 +241,8 @@ impl Stock {
         Ok(false)
     }
 
-    /// Returns the parts to try after a lock timeout, the last one first; none if the counts have to fail.
+    /// Returns the parts to try after a lock timeout, the last one first; none if the counts have
+    /// to fail.
     async fn around_locks<'a>(
         &self,
         mut part: Part<'a>,
@@ -250,7 +257,8 @@ impl Stock {
             .await?
             .into_iter();
         let holders: HashMap<_, _> = locks.map(|lock| (lock.sku, lock.holder)).collect();
-        // Free rows, missing rows, and the rows of each holder. The free ones are tried last, so that no buyer waits behind them.
+        // Free rows, missing rows, and the rows of each holder. The free ones are tried last, so
+        // that no buyer waits behind them.
         let mut groups: BTreeMap<Option<Option<i64>>, Part<'a>> = BTreeMap::new();
         for line in &part {
             groups
@@ -272,7 +280,8 @@ impl Stock {
     }
 }
 
-/// Takes outcomes that alternate between the read of a row and its count. Returns those of the counts, and adds their changes.
+/// Takes outcomes that alternate between the read of a row and its count. Returns those of the
+/// counts, and adds their changes.
 fn take_changes(
     part: &Part<'_>,
     outcomes: Vec<Outcome>,

@@ -1,4 +1,5 @@
-//! Changes of what a SKU stands for. They run in the caller's transaction, which changes the product too.
+//! Changes of what a SKU stands for. They run in the caller's transaction, which changes the
+//! product too.
 
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::{StoreError, Transaction};
@@ -18,8 +19,9 @@ impl Stock {
     /// single product again. Existing reservations keep the components that they were made with.
     ///
     /// # Errors
-    /// [`StockError::Refused`] with [`Refusal::HasUnits`], [`Refusal::IsComponent`], [`Refusal::NestedBundle`] or
-    /// [`Refusal::TooManyBundles`]; otherwise as for [`Stock::adjust`].
+    /// [`StockError::Refused`] with [`Refusal::HasUnits`], [`Refusal::IsComponent`],
+    /// [`Refusal::NestedBundle`] or [`Refusal::TooManyBundles`]; otherwise as for
+    /// [`Stock::adjust`].
     pub async fn set_components(
         &self,
         sku: &str,
@@ -55,8 +57,9 @@ impl Stock {
     /// call it during checkout.
     ///
     /// # Errors
-    /// [`StockError::Store`]. After a conflict, run the transaction again. [`StoreError::Config`] if its isolation level is above
-    /// `READ COMMITTED`, because it would then miss the latest orders; roll it back.
+    /// [`StockError::Store`]. After a conflict, run the transaction again. [`StoreError::Config`]
+    /// if its isolation level is above `READ COMMITTED`, because it would then miss the latest
+    /// orders; roll it back.
     pub async fn start_counting(
         &self,
         skus: &[String],
@@ -123,9 +126,10 @@ impl Stock {
     /// Returns the row of `from` as it was before. The rows stay locked until the transaction ends.
     ///
     /// # Errors
-    /// [`StockError::Reserved`] if carts hold units of one of the SKUs. [`StockError::Refused`] with [`Refusal::Unshipped`] or
-    /// [`Refusal::IsComponent`] for the SKU that would be written off, or with [`Refusal::IsBundle`] if the other SKU is a bundle.
-    /// Otherwise as for [`Stock::adjust`].
+    /// [`StockError::Reserved`] if carts hold units of one of the SKUs. [`StockError::Refused`]
+    /// with [`Refusal::Unshipped`] or [`Refusal::IsComponent`] for the SKU that would be written
+    /// off, or with [`Refusal::IsBundle`] if the other SKU is a bundle. Otherwise as for
+    /// [`Stock::adjust`].
     pub async fn rename(
         &self,
         from: &str,
@@ -158,7 +162,8 @@ impl Stock {
     }
 }
 
-/// Returns the action that gives an order its units of these SKUs, if it waits for any. A damaged order is left to the audit.
+/// Returns the action that gives an order its units of these SKUs, if it waits for any. A damaged
+/// order is left to the audit.
 fn counting_action(order: Reservation, skus: &[String]) -> Option<Action> {
     let awaited = order.parts().filter(|part| part.awaits_uncounted(skus));
     let skus: Vec<_> = awaited.map(|part| part.sku.clone()).collect();

@@ -1,4 +1,5 @@
-//! Lists for a back office. They read bounded ranges of the existing indexes, because another index would slow every sale.
+//! Lists for a back office. They read bounded ranges of the existing indexes, because another index
+//! would slow every sale.
 
 use std::collections::{BTreeSet, HashMap};
 use std::fmt;
@@ -16,7 +17,8 @@ use crate::request::check_reference;
 
 /// Number of rows that a filtered page examines.
 const SCAN: u32 = 1_000;
-/// Number of recent reservations, of unshipped orders and of carts in which a search looks for a part of a reference.
+/// Number of recent reservations, of unshipped orders and of carts in which a search looks for a
+/// part of a reference.
 const SEARCH_WINDOW: u32 = 50_000;
 
 /// A page of a list. A filtered page can be short or empty although more pages follow.
@@ -70,7 +72,8 @@ pub struct ReservationFilter {
     /// Backordered units and uncounted lines have no location, so they match any in
     /// [`Reservation::locations`].
     pub location: Option<String>,
-    /// Whether to list only reservations with unshipped units at a place that is [short](StockRow::shortages).
+    /// Whether to list only reservations with unshipped units at a place that is
+    /// [short](StockRow::shortages).
     pub only_short: bool,
     /// Whether to list only [imported](Reservation::imported) reservations.
     pub only_imported: bool,
@@ -83,7 +86,8 @@ pub struct ReservationFilter {
 pub struct ReservationCursor {
     /// Index of the [`Source`] in which the list continues.
     source: usize,
-    /// The position in that source: a time and an id, or in a ledger a version and the nil id. `None` is its start.
+    /// The position in that source: a time and an id, or in a ledger a version and the nil id.
+    /// `None` is its start.
     after: Option<(i64, Uuid)>,
 }
 
@@ -269,7 +273,8 @@ impl Stock {
         })
     }
 
-    /// Whether a list finds a SKU's reservations in its ledger. Selling a bundle or an uncounted SKU leaves no movement there.
+    /// Whether a list finds a SKU's reservations in its ledger. Selling a bundle or an uncounted
+    /// SKU leaves no movement there.
     async fn uses_ledger(
         &self,
         sku: &str,
@@ -335,7 +340,8 @@ impl Stock {
         Ok(found.into_iter().map(candidate).collect())
     }
 
-    /// Reads up to `limit` movements of a SKU between two versions, each with the reservation for which it has first promised the SKU.
+    /// Reads up to `limit` movements of a SKU between two versions, each with the reservation for
+    /// which it has first promised the SKU.
     async fn in_ledger(
         &self,
         sku: &str,
@@ -353,7 +359,8 @@ impl Stock {
         let found = backend.reservations(None, ids).await?.into_iter();
         let mut found: HashMap<_, _> = found.map(|found| (found.id, found)).collect();
         let candidate = |entry: &LedgerEntry| {
-            // Later imports change the reservation that the first one has made. An order of an uncounted SKU starts as a backorder.
+            // Later imports change the reservation that the first one has made. An order of an
+            // uncounted SKU starts as a backorder.
             let is_origin = |id: &Uuid| {
                 entry.kind != MovementKind::Imported
                     || found.get(id).is_some_and(|order| {
@@ -393,7 +400,8 @@ impl Stock {
 }
 
 impl ReservationFilter {
-    /// Whether every row of a source matches, so that a page has to read no more rows than it shows.
+    /// Whether every row of a source matches, so that a page has to read no more rows than it
+    /// shows.
     fn is_served_by(&self, source: &Source) -> bool {
         let is_narrow_enough = match source {
             Source::Newest => self.state.is_none(),
@@ -434,7 +442,8 @@ impl ReservationFilter {
             && (!self.only_short || (found.state.is_open() && parts.into_iter().any(is_short)))
     }
 
-    /// Returns the parts of a reservation that the SKU selects. A bundle's SKU selects all its components.
+    /// Returns the parts of a reservation that the SKU selects. A bundle's SKU selects all its
+    /// components.
     fn parts<'a>(&self, found: &'a Reservation, previous: &[FormerSku]) -> Vec<&'a HeldLine> {
         let has_sku = |line: &HeldLine| {
             // A cart keeps its old SKU, and an order gets the new one.
@@ -454,7 +463,8 @@ impl ReservationFilter {
         parts
     }
 
-    /// Whether a part concerns a location. A warehouse that has shipped its share of an order has nothing left to do for it.
+    /// Whether a part concerns a location. A warehouse that has shipped its share of an order has
+    /// nothing left to do for it.
     fn is_at(&self, location: &str, found: &Reservation, part: &HeldLine) -> bool {
         let is_wanted = |quantity: i64, fulfilled: i64| {
             self.state != Some(State::Confirmed) || fulfilled < quantity

@@ -30,7 +30,8 @@ impl Stock {
         Ok(keys.iter().map(|key| outcome_of(key, &known)).collect())
     }
 
-    /// Returns the current state of a reservation. It is ended first if it has expired by the database's clock.
+    /// Returns the current state of a reservation. It is ended first if it has expired by the
+    /// database's clock.
     ///
     /// # Errors
     /// As for [`Stock::release`].

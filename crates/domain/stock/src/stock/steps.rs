@@ -15,12 +15,14 @@ use crate::request::{
 };
 
 impl Stock {
-    /// Changes the lines, the locations or the lifetime of a cart, or reduces or moves the unshipped units of an order. Only the
-    /// difference is reserved or released, and a refusal leaves the reservation as it was.
+    /// Changes the lines, the locations or the lifetime of a cart, or reduces or moves the
+    /// unshipped units of an order. Only the difference is reserved or released, and a refusal
+    /// leaves the reservation as it was.
     ///
     /// # Errors
-    /// [`StockError::Refused`] with [`Refusal::NoReservation`], [`Refusal::Settled`] or [`Refusal::ReservationChanged`], and for an order
-    /// with [`Refusal::MoreThanReserved`] or [`Refusal::AlreadyShipped`]; otherwise as for [`Stock::reserve`].
+    /// [`StockError::Refused`] with [`Refusal::NoReservation`], [`Refusal::Settled`] or
+    /// [`Refusal::ReservationChanged`], and for an order with [`Refusal::MoreThanReserved`] or
+    /// [`Refusal::AlreadyShipped`]; otherwise as for [`Stock::reserve`].
     pub async fn amend(
         &self,
         id: Uuid,
@@ -40,14 +42,17 @@ impl Stock {
             .await
     }
 
-    /// Turns a cart into an order once it is paid for. Its units stay on hand until [`Stock::fulfill`], and no longer expire.
+    /// Turns a cart into an order once it is paid for. Its units stay on hand until
+    /// [`Stock::fulfill`], and no longer expire.
     ///
-    /// It succeeds only if the units are on the shelf or may be backordered. An expired cart is reserved again first. Repeating the call
-    /// changes nothing, even after the order has shipped. A call with other lines gets [`Refusal::Settled`].
+    /// It succeeds only if the units are on the shelf or may be backordered. An expired cart is
+    /// reserved again first. Repeating the call changes nothing, even after the order has shipped.
+    /// A call with other lines gets [`Refusal::Settled`].
     ///
     /// # Errors
-    /// [`StockError::Refused`] with [`Refusal::NoReservation`], [`Refusal::Settled`], [`Refusal::Expired`],
-    /// [`Refusal::ReservationChanged`] or [`Refusal::MoreThanReserved`]; otherwise as for [`Stock::reserve`].
+    /// [`StockError::Refused`] with [`Refusal::NoReservation`], [`Refusal::Settled`],
+    /// [`Refusal::Expired`], [`Refusal::ReservationChanged`] or [`Refusal::MoreThanReserved`];
+    /// otherwise as for [`Stock::reserve`].
     pub async fn confirm(
         &self,
         id: Uuid,
@@ -62,14 +67,15 @@ impl Stock {
             .await
     }
 
-    /// Records a shipment, which lowers `on_hand` and `confirmed` together. The rest of the order stays confirmed.
+    /// Records a shipment, which lowers `on_hand` and `confirmed` together. The rest of the order
+    /// stays confirmed.
     ///
     /// A held or expired cart is first confirmed in full, in the same transaction, so a point of
     /// sale needs only this call.
     ///
     /// # Errors
-    /// [`StockError::Refused`] with [`Refusal::Insufficient`] if a named line cannot ship, or if nothing can, or with
-    /// [`Refusal::FutureTime`]; otherwise as for [`Stock::confirm`].
+    /// [`StockError::Refused`] with [`Refusal::Insufficient`] if a named line cannot ship, or if
+    /// nothing can, or with [`Refusal::FutureTime`]; otherwise as for [`Stock::confirm`].
     pub async fn fulfill(
         &self,
         id: Uuid,
@@ -94,8 +100,9 @@ impl Stock {
     /// that count already found them. In that case the SKU can become short.
     ///
     /// # Errors
-    /// [`StockError::Refused`] with [`Refusal::Settled`] for a released order, with [`Refusal::NothingShipped`], or with
-    /// [`Refusal::UnsellableLocations`]; otherwise as for [`Stock::take_return`].
+    /// [`StockError::Refused`] with [`Refusal::Settled`] for a released order, with
+    /// [`Refusal::NothingShipped`], or with [`Refusal::UnsellableLocations`]; otherwise as for
+    /// [`Stock::take_return`].
     pub async fn unfulfill(
         &self,
         id: Uuid,
@@ -112,8 +119,9 @@ impl Stock {
     /// Records that shipped units came back, and restocks them if the request names a location.
     ///
     /// # Errors
-    /// [`StockError::Refused`] with [`Refusal::NoReservation`], [`Refusal::ReservationChanged`], [`Refusal::MoreThanShipped`] or
-    /// [`Refusal::NotRestockable`]; otherwise as for [`Stock::adjust`].
+    /// [`StockError::Refused`] with [`Refusal::NoReservation`], [`Refusal::ReservationChanged`],
+    /// [`Refusal::MoreThanShipped`] or [`Refusal::NotRestockable`]; otherwise as for
+    /// [`Stock::adjust`].
     pub async fn take_return(
         &self,
         id: Uuid,
@@ -130,11 +138,13 @@ impl Stock {
             .await
     }
 
-    /// Gives up a held cart by letting it expire now. A payment can still confirm it while its units are available. A reservation in any
-    /// other state is returned unchanged, so this never cancels an order.
+    /// Gives up a held cart by letting it expire now. A payment can still confirm it while its
+    /// units are available. A reservation in any other state is returned unchanged, so this never
+    /// cancels an order.
     ///
     /// # Errors
-    /// [`StockError::Refused`] with [`Refusal::NoReservation`] or [`Refusal::ReservationChanged`]; otherwise as for [`Stock::reserve`].
+    /// [`StockError::Refused`] with [`Refusal::NoReservation`] or [`Refusal::ReservationChanged`];
+    /// otherwise as for [`Stock::reserve`].
     pub async fn expire(
         &self,
         id: Uuid,
@@ -145,12 +155,12 @@ impl Stock {
             .await
     }
 
-    /// Ends a cart, or cancels the unshipped units of an order. A released reservation cannot be confirmed any more. Repeating the
-    /// call changes nothing.
+    /// Ends a cart, or cancels the unshipped units of an order. A released reservation cannot be
+    /// confirmed any more. Repeating the call changes nothing.
     ///
     /// # Errors
-    /// [`StockError::Refused`] with [`Refusal::NoReservation`], [`Refusal::ReservationChanged`], or [`Refusal::Settled`] if everything was
-    /// shipped; otherwise as for [`Stock::reserve`].
+    /// [`StockError::Refused`] with [`Refusal::NoReservation`], [`Refusal::ReservationChanged`], or
+    /// [`Refusal::Settled`] if everything was shipped; otherwise as for [`Stock::reserve`].
     pub async fn release(
         &self,
         id: Uuid,
@@ -161,7 +171,8 @@ impl Stock {
             .await
     }
 
-    /// Reads a reservation to learn its rows, and decides a step. Starts again if it got other SKUs in between.
+    /// Reads a reservation to learn its rows, and decides a step. Starts again if it got other SKUs
+    /// in between.
     pub(super) async fn take_step(
         &self,
         id: Uuid,

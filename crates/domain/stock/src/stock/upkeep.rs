@@ -27,7 +27,8 @@ struct Page {
 }
 
 impl Stock {
-    /// Ends up to `limit` reservations that have expired by the database's clock. Returns their number.
+    /// Ends up to `limit` reservations that have expired by the database's clock. Returns their
+    /// number.
     ///
     /// It skips reservations whose stock rows another client has locked, and leaves them for a
     /// later call. If the database rejects the expiry of a reservation, that is logged and retried
@@ -59,8 +60,8 @@ impl Stock {
         }
     }
 
-    /// Ends expired reservations in one transaction, if the database accepts it. A rejected part is split, to isolate the
-    /// reservation that the database rejects.
+    /// Ends expired reservations in one transaction, if the database accepts it. A rejected part is
+    /// split, to isolate the reservation that the database rejects.
     async fn expire_page(
         &self,
         due: Vec<Reservation>,
@@ -112,8 +113,8 @@ impl Stock {
         Ok(ended)
     }
 
-    /// Returns the time for which the oldest confirmed reservation has been waiting to ship, and reports it as a metric. It grows without
-    /// end in a shop that never calls [`Stock::fulfill`].
+    /// Returns the time for which the oldest confirmed reservation has been waiting to ship, and
+    /// reports it as a metric. It grows without end in a shop that never calls [`Stock::fulfill`].
     ///
     /// # Errors
     /// [`StockError::Store`].
@@ -149,8 +150,9 @@ impl Stock {
         Ok(self.engine.backend.rows_after(sku, limit).await?)
     }
 
-    /// Recomputes every balance from the movements and every reservation from its lines, in one snapshot. Returns up to
-    /// `limit` broken invariants. It reads all rows in bounded memory, here and in the database.
+    /// Recomputes every balance from the movements and every reservation from its lines, in one
+    /// snapshot. Returns up to `limit` broken invariants. It reads all rows in bounded memory, here
+    /// and in the database.
     ///
     /// # Errors
     /// [`StockError::Store`].

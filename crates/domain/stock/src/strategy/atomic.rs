@@ -7,7 +7,8 @@ use crate::command::{Action, Batch, Command};
 use crate::engine::{Engine, only};
 use crate::model::Outcome;
 
-/// Reserves a single line with one statement, and decides everything else under a lock. The batch has one command.
+/// Reserves a single line with one statement, and decides everything else under a lock. The batch
+/// has one command.
 pub(crate) async fn run(
     engine: &Engine,
     mut batch: Batch,

@@ -11,7 +11,8 @@ use crate::observe;
 
 /// The attempts at one batch: bounded in number and time, with pauses between them.
 ///
-/// An attempt that fails because its effect is there already is followed by one more, which only reads the outcome.
+/// An attempt that fails because its effect is there already is followed by one more, which only
+/// reads the outcome.
 pub(crate) struct Attempts<'a> {
     engine: &'a Engine,
     name: &'static str,
@@ -46,10 +47,12 @@ impl<'a> Attempts<'a> {
         }
     }
 
-    /// Returns the outcomes of the last attempt, without those that an unknown commit can still overturn.
+    /// Returns the outcomes of the last attempt, without those that an unknown commit can still
+    /// overturn.
     ///
-    /// A late write is rejected by a unique index if the last attempt has stored the key or the reservation, and by a version if the
-    /// reservation has changed. Row locks are not enough: an uncounted SKU has no row, and a statement on its way holds no lock yet.
+    /// A late write is rejected by a unique index if the last attempt has stored the key or the
+    /// reservation, and by a version if the reservation has changed. Row locks are not enough: an
+    /// uncounted SKU has no row, and a statement on its way holds no lock yet.
     pub(crate) fn finish(&self, batch: &Batch, mut outcomes: Vec<Outcome>) -> Vec<Outcome> {
         for (command, outcome) in batch.commands.iter().zip(&mut outcomes) {
             let is_open = match (&command.action, &outcome) {
@@ -109,7 +112,8 @@ impl<'a> Attempts<'a> {
         Ok(())
     }
 
-    /// The error for the caller. An unknown commit has priority, because it may still have happened.
+    /// The error for the caller. An unknown commit has priority, because it may still have
+    /// happened.
     async fn last(&mut self, error: StoreError, batch: &Batch) -> StockError {
         match self.unknown.take().unwrap_or(error) {
             StoreError::Conflict(_) | StoreError::Duplicate(_) => contended(self.engine, batch)
@@ -120,10 +124,11 @@ impl<'a> Attempts<'a> {
     }
 }
 
-/// The error after too many conflicts. It promises that nothing was done for the batch, also by another call with the
-/// same key.
+/// The error after too many conflicts. It promises that nothing was done for the batch, also by
+/// another call with the same key.
 async fn contended(engine: &Engine, batch: &Batch) -> Result<StockError, StoreError> {
-    // Once the locks are free, the transactions that held them have ended, and their effects are visible.
+    // Once the locks are free, the transactions that held them have ended, and their effects are
+    // visible.
     let rows = engine.backend.rows_under_lock(batch.skus()).await?;
     let mut batch = batch.clone();
     batch.is_retry = true;

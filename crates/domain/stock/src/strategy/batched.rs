@@ -1,15 +1,18 @@
 //! One queue for all SKUs, whose commands are decided together in batches.
 //!
-//! Several queues would not help. A cart with a lamp and a bulb can be in only one of them, so their batches would wait for each other's
-//! row locks, and each batch would share its commit with fewer carts.
+//! Several queues would not help. A cart with a lamp and a bulb can be in only one of them, so
+//! their batches would wait for each other's row locks, and each batch would share its commit with
+//! fewer carts.
 //!
-//! But a batch spends two round trips waiting for the network, and the database is idle meanwhile. So a busy queue starts a second batch
-//! with those commands that need none of the first one's rows. The commands of each SKU keep their order.
+//! But a batch spends two round trips waiting for the network, and the database is idle meanwhile.
+//! So a busy queue starts a second batch with those commands that need none of the first one's
+//! rows. The commands of each SKU keep their order.
 //!
-//! Servers that sell the same bestsellers take turns at their rows. Say that a batch waits 15 ms for its locks. The carts that arrive
-//! meanwhile are too late for it, and need another turn. Had it started 11 ms later, it would have included most of them and ended at the
-//! same time. So a server that has waited for its turn pauses before its next batch.
-//! It does not if its queue is empty: carts are then too rare to be worth waiting for.
+//! Servers that sell the same bestsellers take turns at their rows. Say that a batch waits 15 ms
+//! for its locks. The carts that arrive meanwhile are too late for it, and need another turn. Had
+//! it started 11 ms later, it would have included most of them and ended at the same time. So a
+//! server that has waited for its turn pauses before its next batch. It does not if its queue is
+//! empty: carts are then too rare to be worth waiting for.
 
 mod batch;
 #[cfg(test)]
@@ -34,7 +37,8 @@ use crate::{StockError, observe};
 
 /// Interval at which the commands that wait for a slow batch are checked for their deadlines.
 const LATE_CHECK: Duration = Duration::from_millis(100);
-/// The wait for locks that a pause leaves. Without it, the rows would be idle whenever another server's turn is shorter than its last one.
+/// The wait for locks that a pause leaves. Without it, the rows would be idle whenever another
+/// server's turn is shorter than its last one.
 const TARGET_LOCK_WAIT: Duration = Duration::from_millis(4);
 /// Longest pause between two batches.
 const MAX_PAUSE: Duration = Duration::from_millis(20);
@@ -50,7 +54,8 @@ pub(crate) struct Pending {
 #[derive(Debug)]
 enum Response {
     Decided(Result<Outcome, StockError>),
-    /// Another client has locked a row of the command. The caller waits for it outside of the queue.
+    /// Another client has locked a row of the command. The caller waits for it outside of the
+    /// queue.
     Locked(Command),
 }
 
@@ -147,7 +152,8 @@ async fn work(mut worker: Worker) {
     }
 }
 
-/// Returns the pause with which the last batch would have waited [`TARGET_LOCK_WAIT`]. It takes only a small part of a command's deadline.
+/// Returns the pause with which the last batch would have waited [`TARGET_LOCK_WAIT`]. It takes
+/// only a small part of a command's deadline.
 fn next_pause(
     last_pause: Duration,
     lock_wait: Option<Duration>,
@@ -166,8 +172,8 @@ fn next_pause(
         .min(deadline / 10)
 }
 
-/// Rejects the commands whose deadline passes while the batch before them is decided, forever. A lost connection can delay a
-/// batch for many seconds.
+/// Rejects the commands whose deadline passes while the batch before them is decided, forever. A
+/// lost connection can delay a batch for many seconds.
 async fn reject_late(engine: &Engine, queue: &Queue) {
     loop {
         tokio::time::sleep(LATE_CHECK).await;
@@ -178,7 +184,8 @@ async fn reject_late(engine: &Engine, queue: &Queue) {
     }
 }
 
-/// The only worker of a busy queue. Dropping it early, by a panic or with the runtime, makes the queue idle again.
+/// The only worker of a busy queue. Dropping it early, by a panic or with the runtime, makes the
+/// queue idle again.
 struct Worker {
     engine: Arc<Engine>,
     queue: Arc<Queue>,
@@ -216,8 +223,8 @@ impl Worker {
 
     /// Lets callers that just got their result join the next batch with their next call.
     ///
-    /// Callers behind a network cannot come back that quickly. For them a busy queue goes on at once, so that the database works on the
-    /// next batch while their responses are written.
+    /// Callers behind a network cannot come back that quickly. For them a busy queue goes on at
+    /// once, so that the database works on the next batch while their responses are written.
     async fn admit_callers(&mut self, callers: usize) {
         let before = self.queue.depth();
         if before >= BUSY && !self.callers_return {
@@ -272,7 +279,8 @@ impl Worker {
                 observe::queue_depth(queue.depth());
                 return batch;
             }
-            // In a flash sale all commands need the same row, and a search after each arrival would take quadratic time.
+            // In a flash sale all commands need the same row, and a search after each arrival would
+            // take quadratic time.
             enough = BUSY.max(2 * waiting);
         }
     }

@@ -6,7 +6,8 @@ use stanchion_testkit::Database;
 
 use crate::databases::{self, receive, reserve};
 
-/// Statements on the tables `stock`, `moves` and `holds`, each with the expected subject and the broken invariants.
+/// Statements on the tables `stock`, `moves` and `holds`, each with the expected subject and the
+/// broken invariants.
 const CORRUPTIONS: &[(&str, &str, &[Breach])] = &[
     (
         "UPDATE stock SET on_hand = on_hand + 1 WHERE sku = 'A'",
@@ -104,7 +105,8 @@ const CORRUPTIONS: &[(&str, &str, &[Breach])] = &[
     ),
 ];
 
-/// Sells two of ten units of `A` and reserves three, releases four of `B`, and confirms one of `C` between a receipt and a loss.
+/// Sells two of ten units of `A` and reserves three, releases four of `B`, and confirms one of `C`
+/// between a receipt and a loss.
 async fn fill(subject: &Subject) {
     let stock = &subject.stock;
     receive(stock, "A", 10).await;

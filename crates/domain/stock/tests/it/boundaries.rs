@@ -1,4 +1,5 @@
-//! Single decisions at their boundaries: the microsecond of an expiry, the last unit, and the version of a retry.
+//! Single decisions at their boundaries: the microsecond of an expiry, the last unit, and the
+//! version of a retry.
 
 use std::time::Duration;
 
@@ -12,7 +13,8 @@ use stanchion_stock::{
 
 const TTL: Duration = Duration::from_mins(1);
 
-/// Returns a view in which `A` has ten units at version 5, three of which are held by its only reservation.
+/// Returns a view in which `A` has ten units at version 5, three of which are held by its only
+/// reservation.
 fn view() -> View {
     let row = StockRow {
         sku: "A".to_owned(),

@@ -1,5 +1,6 @@
-//! All cases for the default strategy on both databases. The strategies share their decisions and differ in their locks and
-//! retries, so the other ones run the cases with concurrent or repeated calls. `.ci/release` runs all cases for them too.
+//! All cases for the default strategy on both databases. The strategies share their decisions and
+//! differ in their locks and retries, so the other ones run the cases with concurrent or repeated
+//! calls. `.ci/release` runs all cases for them too.
 
 use stanchion_stock::Strategy;
 use stanchion_stock::conformance::CASES;

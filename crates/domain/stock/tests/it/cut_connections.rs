@@ -10,7 +10,8 @@ use stanchion_testkit::{Direction, PgBouncer, Postgres, PostgresProxy};
 use crate::databases::{self, receive};
 
 const SKUS: [&str; 3] = ["A", "B", "C"];
-/// The numbers of reservations and idempotency keys, and the reserved units of each SKU, without duplicates.
+/// The numbers of reservations and idempotency keys, and the reserved units of each SKU, without
+/// duplicates.
 const COUNTS: &str = "SELECT count(*) FROM stanchion_stock.reservations
     UNION SELECT count(*) FROM stanchion_stock.requests WHERE caller = 'shop'
     UNION SELECT reserved FROM stanchion_stock.stock";

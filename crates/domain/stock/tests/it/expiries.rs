@@ -7,13 +7,15 @@ use stanchion_stock::{Breach, StockConfig, Strategy};
 
 use crate::databases::{self, receive, reserve_briefly, wait_until_due};
 
-/// Changes of the table `stock`, after which the reservations of `BAD` cannot be ended, and their corrections.
+/// Changes of the table `stock`, after which the reservations of `BAD` cannot be ended, and their
+/// corrections.
 const CORRUPTIONS: [(&str, &str); 2] = [
     ("reserved = 0", "reserved = 6"),
     ("version = version - 3", "version = version + 3"),
 ];
 
-/// Reserves six units of `BAD` and then two of `GOOD`, each with its own reservation, and waits until all have expired.
+/// Reserves six units of `BAD` and then two of `GOOD`, each with its own reservation, and waits
+/// until all have expired.
 async fn fill(subject: &Subject) {
     for (sku, units) in [("BAD", 6), ("GOOD", 2)] {
         receive(&subject.stock, sku, 10).await;
@@ -82,7 +84,8 @@ async fn rejected_reservations_hide_no_others_on_postgres() {
     }
 }
 
-/// SQLite has no row locks. A process that locks the file delays all changes, which continue afterwards.
+/// SQLite has no row locks. A process that locks the file delays all changes, which continue
+/// afterwards.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn reservations_expire_after_another_process_has_released_the_file() {
     let (subject, database) = databases::sqlite(Strategy::Batched).await;

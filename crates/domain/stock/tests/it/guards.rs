@@ -1,4 +1,5 @@
-//! The rules that the database enforces against other writers, and the retention, which is their only exception.
+//! The rules that the database enforces against other writers, and the retention, which is their
+//! only exception.
 
 use std::time::Duration;
 
@@ -19,8 +20,8 @@ on_both_databases! {
 
 /// Changes of the table `stock` in their order, each with whether the database accepts it.
 ///
-/// `A` has 3 units in Berlin, of which 1 is held, and 4 held backorders with a limit of 0, so it lacks 2. `B` has 2 units, and is not
-/// short. `KIT` is a bundle.
+/// `A` has 3 units in Berlin, of which 1 is held, and 4 held backorders with a limit of 0, so it
+/// lacks 2. `B` has 2 units, and is not short. `KIT` is a bundle.
 const UPDATES: &[(&str, bool)] = &[
     ("reserved = 3 WHERE sku = 'B'", false),
     ("confirmed = 1 WHERE sku = 'B'", false),

@@ -1,4 +1,5 @@
-//! Payments that overlap with the start of counting. As in the conformance suite, `A` is uncounted while the SKU `~A` has units.
+//! Payments that overlap with the start of counting. As in the conformance suite, `A` is uncounted
+//! while the SKU `~A` has units.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,14 +17,16 @@ use crate::databases::{self, receive, reserve};
 
 const TEST_TIMEOUT: Duration = Duration::from_mins(1);
 
-/// Opens a ledger whose database has `REPEATABLE READ` as its default, at which a payment and the start of counting miss each other.
+/// Opens a ledger whose database has `REPEATABLE READ` as its default, at which a payment and the
+/// start of counting miss each other.
 async fn ledger(strategy: Strategy) -> (Subject, Database) {
     let database = databases::migrated_postgres().await;
     database.psql(UNUSUAL_DEFAULTS).await;
     (databases::subject(database.url(), strategy).await, database)
 }
 
-/// Returns a cart with two units of an uncounted SKU, which has a stock row only if it is `STOCKED`.
+/// Returns a cart with two units of an uncounted SKU, which has a stock row only if it is
+/// `STOCKED`.
 async fn uncounted_cart(stock: &Stock, sku: &str) -> Uuid {
     if sku == "STOCKED" {
         receive(stock, sku, 5).await;
@@ -72,7 +75,8 @@ async fn assert_counted(stock: &Stock, sku: &str) {
 async fn a_payment_during_the_start_of_counting_is_counted() {
     for strategy in Strategy::ALL {
         let (subject, database) = ledger(strategy).await;
-        // After 100 ms, the batch queue waits for a locked row outside the database, where this test cannot see it.
+        // After 100 ms, the batch queue waits for a locked row outside the database, where this
+        // test cannot see it.
         let stocked = (strategy != Strategy::Batched).then_some("STOCKED");
         for sku in stocked.into_iter().chain(["ROWLESS"]) {
             let cart = uncounted_cart(&subject.stock, sku).await;

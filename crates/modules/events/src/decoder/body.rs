@@ -1,4 +1,5 @@
-//! Finds the JSON in a message. Common producers wrap it in an envelope, or put bytes in front of it.
+//! Finds the JSON in a message. Common producers wrap it in an envelope, or put bytes in front of
+//! it.
 
 use serde::Deserialize;
 use serde_json::value::{RawValue, Value};
@@ -42,14 +43,16 @@ pub(super) fn parse(body: &[u8]) -> Result<&RawValue, String> {
     let (json, advice) = match body {
         // The byte order mark of .NET and PowerShell.
         [0xef, 0xbb, 0xbf, json @ ..] => (json, ""),
-        // The serializers of Confluent's Schema Registry write a zero and the id of the schema. Avro can look like a JSON number.
+        // The serializers of Confluent's Schema Registry write a zero and the id of the schema.
+        // Avro can look like a JSON number.
         [0, _, _, _, _, json @ ..] if json.starts_with(b"{") => (json, ""),
         [0, ..] => (body, "; Avro and Protobuf are not supported"),
         [0x1f, 0x8b, ..] => (body, "; send it without gzip"),
         [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => (body, "; send it as UTF-8"),
         _ => (body, ""),
     };
-    // A raw value alone would pass on input that crashes the parsers of workers: deep nesting, `1e999` and unpaired surrogates.
+    // A raw value alone would pass on input that crashes the parsers of workers: deep nesting,
+    // `1e999` and unpaired surrogates.
     let parsed = serde_json::from_slice::<Value>(json).and_then(|_| serde_json::from_slice(json));
     parsed.map_err(|why| format!("the message is not JSON: {why}{advice}"))
 }

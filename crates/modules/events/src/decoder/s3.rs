@@ -39,8 +39,8 @@ impl Inbox {
         }
     }
 
-    /// Returns the files that a notification announces. Test events, deletions, directories, the files of sync tools and
-    /// objects outside the prefix are left out.
+    /// Returns the files that a notification announces. Test events, deletions, directories, the
+    /// files of sync tools and objects outside the prefix are left out.
     pub(super) fn new_files(&self, body: &str) -> Result<Vec<NewFile>, String> {
         let notification = serde_json::from_str::<Value>(body)
             .map_err(|why| format!("the notification is not JSON: {why}"))?;

@@ -19,12 +19,14 @@ use crate::problems::conflict;
 use crate::settings::MAX_WINDOW;
 use crate::webhook::{Definition, Record, Secrets};
 
-/// Largest number of webhooks of the API. Each one reads the change feed, and keeps events in memory.
+/// Largest number of webhooks of the API. Each one reads the change feed, and keeps events in
+/// memory.
 const MAX_WEBHOOKS: usize = 50;
 /// Largest number that one API key or token subject can create.
 const MAX_PER_CREATOR: usize = 10;
 const MAX_URL_BYTES: usize = 2_000;
-/// Largest number of old secrets that still sign. More than one, so that the retry of a rotation keeps the secret that is in use.
+/// Largest number of old secrets that still sign. More than one, so that the retry of a rotation
+/// keeps the secret that is in use.
 const MAX_OLD_SECRETS: usize = 4;
 pub(crate) const MAX_OVERLAP: Duration = Duration::from_hours(7 * 24);
 const CONFIGURED: &str = "the webhook is defined in a server's configuration; change it there";
@@ -35,8 +37,9 @@ const NO_HEADERS: &str = "is required with a new URL, because the webhook has se
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct WebhookInput {
-    /// URL that gets the events. Its address must be public, or in `events.allowed_networks`. Responses show only its origin.
-    /// It is required for a new webhook; without it, an existing one keeps its URL.
+    /// URL that gets the events. Its address must be public, or in `events.allowed_networks`.
+    /// Responses show only its origin. It is required for a new webhook; without it, an existing
+    /// one keeps its URL.
     #[serde(default, deserialize_with = "not_null")]
     #[schema(
         nullable = false,
@@ -44,14 +47,17 @@ pub(crate) struct WebhookInput {
         example = "https://erp.example/hooks/stanchion"
     )]
     url: Option<String>,
-    /// Event types, or patterns such as `product.*`. `*` omits `order.*` and `quantity.changed`, and `feed.gap` is always sent.
+    /// Event types, or patterns such as `product.*`. `*` omits `order.*` and `quantity.changed`,
+    /// and `feed.gap` is always sent.
     #[schema(min_items = 1, example = json!(["product.*", "stock.out"]))]
     types: Vec<String>,
-    /// Maximum number of concurrent requests. Without it, a new webhook gets 8, and an existing one keeps its window.
+    /// Maximum number of concurrent requests. Without it, a new webhook gets 8, and an existing one
+    /// keeps its window.
     #[schema(minimum = 1, maximum = 128)]
     window: Option<u16>,
-    /// Up to five headers for every request, such as a gateway's token. Responses show only their names. Without this field, a webhook
-    /// keeps its headers; `{}` removes them. If it has any, a change of the URL requires this field.
+    /// Up to five headers for every request, such as a gateway's token. Responses show only their
+    /// names. Without this field, a webhook keeps its headers; `{}` removes them. If it has any, a
+    /// change of the URL requires this field.
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false, example = json!({"X-Api-Key": "gateway-token"}))]
     headers: Option<BTreeMap<String, String>>,
@@ -219,7 +225,8 @@ impl Registry {
         Ok(tx.commit().await?)
     }
 
-    /// Starts a change of the webhook `name`, and returns all rows. Other changes wait until its end.
+    /// Starts a change of the webhook `name`, and returns all rows. Other changes wait until its
+    /// end.
     async fn lock(&self, name: &str) -> Result<(Tx, Vec<Record>), Problem> {
         if self.configured.contains_key(name) {
             return Err(conflict(CONFIGURED));
@@ -232,7 +239,8 @@ impl Registry {
 
 /// Checks that the caller may choose who reads the events.
 fn authorize_new_url(old: &Definition, caller: &Caller) -> Result<(), Problem> {
-    // Events that were set aside already contain their slugs, and would go to the new URL, whatever the types are by now.
+    // Events that were set aside already contain their slugs, and would go to the new URL, whatever
+    // the types are by now.
     if old.reveals_drafts && !caller.scopes.allows(Scope::CatalogWrite) {
         let detail = "the webhook may get the slugs of drafts, so changing its URL requires the scope catalog:write";
         return Err(forbidden(Scope::CatalogWrite).detail(detail));

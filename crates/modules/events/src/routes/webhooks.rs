@@ -43,7 +43,8 @@ pub(crate) struct WebhookList {
 #[derive(Serialize, ToSchema)]
 pub(crate) struct StoredWebhook {
     webhook: WebhookStatus,
-    /// The secret that signs the requests. It is shown only once, so it is `null` if the webhook keeps its secret.
+    /// The secret that signs the requests. It is shown only once, so it is `null` if the webhook
+    /// keeps its secret.
     secret: Option<String>,
 }
 
@@ -51,7 +52,8 @@ pub(crate) struct StoredWebhook {
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct RotationInput {
-    /// Time for which requests are also signed with the earlier secrets; default one day. Use 0 after a leak.
+    /// Time for which requests are also signed with the earlier secrets; default one day. Use 0
+    /// after a leak.
     #[schema(minimum = 0, maximum = 604_800)]
     overlap_seconds: Option<u32>,
 }
@@ -123,8 +125,8 @@ fn with_secret(status: StatusCode, body: impl Serialize) -> Response {
 
 /// List the webhooks
 ///
-/// Without `ops`, you see a webhook only if you have the scopes for its event types. To pause a webhook, disable the switch
-/// `webhook.NAME`. Its events then wait in the change feed.
+/// Without `ops`, you see a webhook only if you have the scopes for its event types. To pause a
+/// webhook, disable the switch `webhook.NAME`. Its events then wait in the change feed.
 #[utoipa::path(get, path = "/v1/webhooks", tag = "events",
     responses((status = 200, description = "The webhooks", body = WebhookList)))]
 pub(crate) async fn list_webhooks(
@@ -168,13 +170,14 @@ pub(crate) async fn get_webhook(
 
 /// Create or update a webhook
 ///
-/// A new webhook gets all changes after this request. An existing one keeps its secret and its waiting events. The caller also needs
-/// the scopes of the old and the new event types: `catalog:read` for products and images, `catalog:write` for categories, `stock:read` for
-/// stock and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is safe; if the response with the secret
-/// was lost, rotate the secret.
+/// A new webhook gets all changes after this request. An existing one keeps its secret and its
+/// waiting events. The caller also needs the scopes of the old and the new event types:
+/// `catalog:read` for products and images, `catalog:write` for categories, `stock:read` for stock
+/// and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is safe;
+/// if the response with the secret was lost, rotate the secret.
 ///
-/// Product events name the slugs of drafts only if the webhook was created with `catalog:write`. Changing the URL of such a webhook
-/// requires that scope too.
+/// Product events name the slugs of drafts only if the webhook was created with `catalog:write`.
+/// Changing the URL of such a webhook requires that scope too.
 #[utoipa::path(put, path = "/v1/webhooks/{name}", tag = "events", params(InPath), request_body = WebhookInput,
     responses(
         (status = 201, description = "Created", body = StoredWebhook),
@@ -203,7 +206,8 @@ pub(crate) async fn put_webhook(
 
 /// Delete a webhook
 ///
-/// Its waiting events and its log are dropped. Without `ops`, you also need the scopes for the event types.
+/// Its waiting events and its log are dropped. Without `ops`, you also need the scopes for the
+/// event types.
 #[utoipa::path(delete, path = "/v1/webhooks/{name}", tag = "events", params(InPath),
     responses((status = 204, description = "Deleted"), ActionProblems))]
 pub(crate) async fn delete_webhook(
@@ -219,8 +223,8 @@ pub(crate) async fn delete_webhook(
 
 /// Rotate a webhook's secret
 ///
-/// During the overlap, each request is signed with both the new secret and the earlier ones, so the receiver can switch at any time. You
-/// also need the scopes for the event types.
+/// During the overlap, each request is signed with both the new secret and the earlier ones, so the
+/// receiver can switch at any time. You also need the scopes for the event types.
 #[utoipa::path(post, path = "/v1/webhooks/{name}/rotate-secret", tag = "events", params(InPath),
     request_body = Option<RotationInput>,
     responses((status = 200, description = "The new secret", body = WebhookSecret), ChangeProblems))]
@@ -247,8 +251,9 @@ pub(crate) async fn rotate_webhook_secret(
 
 /// Send a test event
 ///
-/// Sends one `webhook.test` event and returns the result, even if the receiver fails. The event is not retried. You also need the
-/// scopes for the event types, and `ops` if the webhook is defined in the configuration.
+/// Sends one `webhook.test` event and returns the result, even if the receiver fails. The event is
+/// not retried. You also need the scopes for the event types, and `ops` if the webhook is defined
+/// in the configuration.
 #[utoipa::path(post, path = "/v1/webhooks/{name}/test", tag = "events", params(InPath),
     responses((status = 200, description = "The attempt", body = Attempt), ActionProblems))]
 pub(crate) async fn test_webhook(
@@ -264,8 +269,8 @@ pub(crate) async fn test_webhook(
 
 /// List a webhook's recent delivery attempts
 ///
-/// An attempt appears within about a second. Deliveries to a broker are not logged. You also need the scopes for the webhook's event
-/// types.
+/// An attempt appears within about a second. Deliveries to a broker are not logged. You also need
+/// the scopes for the webhook's event types.
 #[utoipa::path(get, path = "/v1/webhooks/{name}/attempts", tag = "events", params(InPath),
     responses((status = 200, description = "The attempts", body = DeliveryAttemptList), FindProblems))]
 pub(crate) async fn list_webhook_attempts(
@@ -281,9 +286,9 @@ pub(crate) async fn list_webhook_attempts(
 
 /// List a webhook's failed events
 ///
-/// These events kept failing while others were delivered. They are retried for a day. Resume the webhook to send them again. Once
-/// the oldest has waited for 30 days, or there are more than 100,000, one `feed.gap` replaces them. You also need the scopes for the
-/// webhook's event types.
+/// These events kept failing while others were delivered. They are retried for a day. Resume the
+/// webhook to send them again. Once the oldest has waited for 30 days, or there are more than
+/// 100,000, one `feed.gap` replaces them. You also need the scopes for the webhook's event types.
 #[utoipa::path(get, path = "/v1/webhooks/{name}/failed-events", tag = "events", params(InPath, FailedEventsQuery),
     responses((status = 200, description = "Page of results", body = FailedEventPage), FindProblems))]
 pub(crate) async fn list_failed_events(
@@ -306,8 +311,9 @@ pub(crate) async fn list_failed_events(
 
 /// Replay events
 ///
-/// Resends all events since a point in time, with their original ids. A few earlier events may be included, and events that are still
-/// waiting are never skipped. You also need the scopes for the event types, and `ops` if the webhook is defined in the configuration.
+/// Resends all events since a point in time, with their original ids. A few earlier events may be
+/// included, and events that are still waiting are never skipped. You also need the scopes for the
+/// event types, and `ops` if the webhook is defined in the configuration.
 #[utoipa::path(post, path = "/v1/webhooks/{name}/replay", tag = "events", params(InPath), request_body = EventReplayInput,
     responses((status = 200, description = "The webhook", body = WebhookStatus), ReplayProblems))]
 pub(crate) async fn replay_events(
@@ -326,9 +332,10 @@ pub(crate) async fn replay_events(
 
 /// Resume a webhook
 ///
-/// Ends a pause that the receiver requested with `410` or `Retry-After`, and retries all failed events immediately, even those whose
-/// automatic retries have ended. It does not change any switch, so a pause set by an operator remains. Without `ops`, you also need the
-/// scopes for the event types.
+/// Ends a pause that the receiver requested with `410` or `Retry-After`, and retries all failed
+/// events immediately, even those whose automatic retries have ended. It does not change any
+/// switch, so a pause set by an operator remains. Without `ops`, you also need the scopes for the
+/// event types.
 #[utoipa::path(post, path = "/v1/webhooks/{name}/resume", tag = "events", params(InPath),
     responses((status = 200, description = "The webhook", body = WebhookStatus), FindProblems))]
 pub(crate) async fn resume_webhook(
@@ -347,8 +354,8 @@ pub(crate) async fn resume_webhook(
 
 /// Skip a webhook's waiting events
 ///
-/// The waiting and failed events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data again. A paused
-/// webhook stays paused.
+/// The waiting and failed events are dropped, and the subscriber gets one `feed.gap` instead, so
+/// that it can copy the data again. A paused webhook stays paused.
 #[utoipa::path(post, path = "/v1/webhooks/{name}/skip", tag = "events", params(InPath),
     responses((status = 200, description = "The webhook", body = WebhookStatus), FindProblems))]
 pub(crate) async fn skip_events(

@@ -23,11 +23,13 @@ pub(crate) struct Definition {
     pub(crate) window: u16,
     pub(crate) created_by: String,
     pub(crate) updated_by: Option<String>,
-    /// Separate from `updated_by`, so that a later change does not hide who has redirected the events.
+    /// Separate from `updated_by`, so that a later change does not hide who has redirected the
+    /// events.
     pub(crate) url_set_by: Option<String>,
     /// The caller who was shown the current signing secret.
     pub(crate) secret_set_by: Option<String>,
-    /// Whether events name the slugs of drafts. The creator, and everyone who has set the URL since, had `catalog:write`.
+    /// Whether events name the slugs of drafts. The creator, and everyone who has set the URL
+    /// since, had `catalog:write`.
     #[serde(default)]
     pub(crate) reveals_drafts: bool,
     /// The part of the URL that responses show.
@@ -38,7 +40,8 @@ pub(crate) struct Definition {
     pub(crate) sealed: String,
 }
 
-/// The secret part of a definition. The URL belongs to it, because its path or query is often a password.
+/// The secret part of a definition. The URL belongs to it, because its path or query is often a
+/// password.
 #[derive(Clone, Default, PartialEq, Eq, Deserialize, Serialize)]
 pub(crate) struct Secrets {
     pub(crate) url: String,
@@ -59,7 +62,8 @@ impl Definition {
         }
     }
 
-    /// Parses a stored definition. An unreadable one has no secrets, so that its events wait until it is replaced.
+    /// Parses a stored definition. An unreadable one has no secrets, so that its events wait until
+    /// it is replaced.
     pub(crate) fn parse(json: &str) -> Self {
         serde_json::from_str(json).unwrap_or_else(|_| Self {
             types: Types::all().names(),

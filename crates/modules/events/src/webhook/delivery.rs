@@ -30,14 +30,16 @@ const MAX_PENDING: usize = 2_000;
 const MAX_SCOUTED: [usize; 2] = [2 * MAX_PENDING, 3 * MAX_PENDING];
 /// Largest number of events that are sent ahead of the ordinary reader.
 const MAX_AHEAD: usize = 200_000;
-/// Shortest interval between two reads that reach the end of the feed. It bounds the load of the database while writes never stop.
+/// Shortest interval between two reads that reach the end of the feed. It bounds the load of the
+/// database while writes never stop.
 const READ_INTERVAL: Duration = Duration::from_millis(5);
 /// Longest wait before the next read, and so the precision of retries.
 const TICK: Duration = Duration::from_millis(250);
 /// Interval at which a failing webhook checks that the change feed still has its events.
 const RETENTION_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The results of an HTTP request or of a batch, with the numbers of their events, and the connection to a broker.
+/// The results of an HTTP request or of a batch, with the numbers of their events, and the
+/// connection to a broker.
 type Finished = (Vec<(u64, Sent)>, Option<Box<dyn Sender>>);
 
 /// The events of a page of changes.
@@ -67,7 +69,8 @@ pub(super) struct Delivery<'a> {
     /// Cursor after the events in the window.
     unread: Cursor,
     scout: Option<Scout<Cursor>>,
-    /// Entries after `unread` that the scout has added to the window; a probe counts only once it has left it for good.
+    /// Entries after `unread` that the scout has added to the window; a probe counts only once it
+    /// has left it for good.
     ahead: HashSet<i64>,
     /// The requests in flight. They are tasks, so that a slow database does not make them time out.
     requests: JoinSet<Finished>,
@@ -100,7 +103,8 @@ impl<'a> Delivery<'a> {
         }
     }
 
-    /// Sends events until there is a gap. The cursor is then after the gap, and the next delivery starts with an empty window.
+    /// Sends events until there is a gap. The cursor is then after the gap, and the next delivery
+    /// starts with an empty window.
     pub(super) async fn run(mut self) {
         let store = &self.services.host.store;
         let mut hints = store.listen();
@@ -195,7 +199,8 @@ impl<'a> Delivery<'a> {
         })
     }
 
-    /// Whether failing events have outlived the change feed. A restart would lose them then, so they do not stay in memory either.
+    /// Whether failing events have outlived the change feed. A restart would lose them then, so
+    /// they do not stay in memory either.
     async fn has_expired(&mut self) -> Result<bool, StoreError> {
         let now = self.now();
         let is_due = self.window.is_failing() && now >= self.checked_at + RETENTION_INTERVAL;
@@ -228,7 +233,8 @@ impl<'a> Delivery<'a> {
         }
     }
 
-    /// Fills the free places of the window. An HTTP endpoint gets a request for each event, and a broker one batch at a time.
+    /// Fills the free places of the window. An HTTP endpoint gets a request for each event, and a
+    /// broker one batch at a time.
     fn start_requests(&mut self) {
         let spec = &self.webhook.spec;
         let now = self.now();

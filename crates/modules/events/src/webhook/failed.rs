@@ -1,9 +1,11 @@
 //! The events that were set aside, and their retries.
 //!
-//! An event that keeps failing while others pass moves to a table, so that the cursor can go on. The server that holds the lease retries
-//! it for a day. After that, it waits until someone resumes the webhook, or until a `feed.gap` replaces it.
+//! An event that keeps failing while others pass moves to a table, so that the cursor can go on.
+//! The server that holds the lease retries it for a day. After that, it waits until someone resumes
+//! the webhook, or until a `feed.gap` replaces it.
 //!
-//! What is sent or shown is limited to the webhook's current types, because those are what a caller's scopes are checked against.
+//! What is sent or shown is limited to the webhook's current types, because those are what a
+//! caller's scopes are checked against.
 
 use std::time::Duration;
 
@@ -31,7 +33,8 @@ const MAX_KEPT: i64 = 100_000;
 const PRUNE_INTERVAL: Duration = Duration::from_secs(10);
 /// Number of concurrent retries, unless the window is smaller.
 const MAX_CONCURRENT: u16 = 8;
-/// Number of retries in a batch, as a multiple of the concurrency. It is small, so that a hanging receiver does not delay pruning for long.
+/// Number of retries in a batch, as a multiple of the concurrency. It is small, so that a hanging
+/// receiver does not delay pruning for long.
 const ROUNDS: u16 = 4;
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Number of events in one statement.
@@ -51,7 +54,8 @@ impl Webhook {
         Ok(())
     }
 
-    /// Stores an event for retries. An outdated revision stores nothing, but cannot save a cursor beyond the event either.
+    /// Stores an event for retries. An outdated revision stores nothing, but cannot save a cursor
+    /// beyond the event either.
     async fn insert_failed(&self, event: &Event, error: &str) -> Result<(), StoreError> {
         let sql = "INSERT INTO stanchion_events.failed_events
                 (name, event_id, event_type, subject, body, error, retries, failed_at, retry_at)
@@ -153,8 +157,9 @@ impl Webhook {
         postpone.execute(&self.row.store).await
     }
 
-    /// Replaces events with one `feed.gap`: all if there are too many, or those without further retries if one of them has expired.
-    /// Deleting only the excess would make the receiver copy its data again and again.
+    /// Replaces events with one `feed.gap`: all if there are too many, or those without further
+    /// retries if one of them has expired. Deleting only the excess would make the receiver copy
+    /// its data again and again.
     async fn prune_failed(&self) -> Result<(), StoreError> {
         let store = &self.row.store;
         let sql = "SELECT count(*) > $3 AS is_full FROM stanchion_events.failed_events WHERE name = $1
@@ -235,7 +240,8 @@ impl Webhook {
         delete.execute(&self.row.store).await
     }
 
-    /// Creates a query whose `$1` is the name, and whose `$2` has the types with a space on each side.
+    /// Creates a query whose `$1` is the name, and whose `$2` has the types with a space on each
+    /// side.
     fn query_with_types(&self, name: &'static str, sql: &'static str) -> Query {
         let types = format!(" {} ", self.spec.types.names().join(" "));
         self.row.query(name, sql).bind(types)

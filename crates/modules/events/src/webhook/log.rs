@@ -1,7 +1,7 @@
 //! The recent requests to a webhook.
 //!
-//! A webhook can make thousands a second, so a row for each would cost more than the delivery. They are collected in memory, and
-//! merged into one row once a second.
+//! A webhook can make thousands a second, so a row for each would cost more than the delivery. They
+//! are collected in memory, and merged into one row once a second.
 
 use std::cmp::Reverse;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -11,7 +11,8 @@ use stanchion_store::StoreError;
 use super::row::Row;
 use crate::Attempt;
 
-/// Number of kept successes, and of kept failures. With one bound for both, a busy webhook would never show a failure.
+/// Number of kept successes, and of kept failures. With one bound for both, a busy webhook would
+/// never show a failure.
 const KEPT: usize = 50;
 /// Number of tries to merge while other servers do the same.
 const MAX_MERGES: usize = 5;

@@ -56,7 +56,8 @@ impl Record {
         all.read(store, Self::read).await
     }
 
-    /// Like [`Record::all`], and makes other changes wait until the transaction ends. SQLite has only one writer anyway.
+    /// Like [`Record::all`], and makes other changes wait until the transaction ends. SQLite has
+    /// only one writer anyway.
     pub(crate) async fn lock_all(tx: &mut Tx) -> Result<Vec<Self>, StoreError> {
         let lock = Query::advisory_lock("webhook_lock", "stanchion webhooks");
         lock.run_in(tx, |_| Ok(())).await?;
@@ -82,8 +83,9 @@ impl Record {
         (!self.json.is_empty()).then(|| Definition::parse(&self.json))
     }
 
-    /// Makes a newly configured webhook start at the current time. It takes over the name and the cursor of one of the API, because an
-    /// API caller must not be able to prevent the start of a server. A pause after `410 Gone` ends, because the URL may have changed.
+    /// Makes a newly configured webhook start at the current time. It takes over the name and the
+    /// cursor of one of the API, because an API caller must not be able to prevent the start of a
+    /// server. A pause after `410 Gone` ends, because the URL may have changed.
     pub(crate) async fn configure(host: &Host, name: &str) -> Result<(), StoreError> {
         let state = State::starting(host.store.newest_change().await?);
         let create = Query::new("webhook_create", CREATE).bind(name.to_owned());
@@ -127,7 +129,8 @@ impl Record {
         inherited.run_in(tx, |_| Ok(())).await.map(drop)
     }
 
-    /// Replaces a definition. From then on, no server can move the cursor past an event of a type that it does not know yet.
+    /// Replaces a definition. From then on, no server can move the cursor past an event of a type
+    /// that it does not know yet.
     pub(crate) async fn update(
         tx: &mut Tx,
         host: &Host,
@@ -166,7 +169,8 @@ pub async fn is_stored(store: &Store, name: &str) -> Result<bool, StoreError> {
         .any(|record| record.name == name && !record.json.is_empty()))
 }
 
-/// Ends the pause that the receiver of a webhook has asked for, and the backoff of its failed events. It changes no switch.
+/// Ends the pause that the receiver of a webhook has asked for, and the backoff of its failed
+/// events. It changes no switch.
 pub async fn resume(host: &Host, name: &str, by: Actor) -> Result<(), StoreError> {
     let mut tx = host.store.begin().await?;
     end_pause(host, name).run_in(&mut tx, |_| Ok(())).await?;
@@ -194,8 +198,9 @@ pub(super) struct Row {
 }
 
 impl Row {
-    /// Reads the state; `None` if the webhook was deleted. The row of a configured one is missing only if the server has started on
-    /// a standby, or the database was replaced under it. It is then created with a gap.
+    /// Reads the state; `None` if the webhook was deleted. The row of a configured one is missing
+    /// only if the server has started on a standby, or the database was replaced under it. It is
+    /// then created with a gap.
     pub(super) async fn read(&self) -> Result<Option<State>, StoreError> {
         let sql = "SELECT state FROM stanchion_events.webhooks WHERE name = $1";
         let read = self.query("webhook_read", sql);
@@ -212,7 +217,8 @@ impl Row {
         }
     }
 
-    /// Takes the lease, and returns its fence; `None` if another process holds it, or the revision is outdated.
+    /// Takes the lease, and returns its fence; `None` if another process holds it, or the revision
+    /// is outdated.
     pub(super) async fn acquire(
         &self,
         lease: Duration,
@@ -235,7 +241,8 @@ impl Row {
         }
     }
 
-    /// Saves the state and renews the lease. Returns `false` and changes nothing if the fence or the revision is outdated.
+    /// Saves the state and renews the lease. Returns `false` and changes nothing if the fence or
+    /// the revision is outdated.
     pub(super) async fn save(
         &self,
         fence: i64,
@@ -254,8 +261,8 @@ impl Row {
         Ok(!save.write(&self.store, |_| Ok(())).await?.is_empty())
     }
 
-    /// Replaces the state, also while another process holds the lease. The lease stays, so that no other server starts before the holder
-    /// has noticed the new fence.
+    /// Replaces the state, also while another process holds the lease. The lease stays, so that no
+    /// other server starts before the holder has noticed the new fence.
     pub(super) async fn replace(&self, state: &State, entry: Entry) -> Result<(), StoreError> {
         let sql = "UPDATE stanchion_events.webhooks SET state = $2, fence = fence + 1 WHERE name = $1 AND id = $3";
         let replace = self.query("webhook_replace", sql).bind(state.to_json());
@@ -314,7 +321,8 @@ impl Row {
         Query::new(name, sql).bind(self.name.clone())
     }
 
-    /// Parses a stored state. An unreadable one has lost its cursor, so the webhook continues after a gap.
+    /// Parses a stored state. An unreadable one has lost its cursor, so the webhook continues after
+    /// a gap.
     async fn parse(&self, state: &str) -> Result<State, StoreError> {
         match serde_json::from_str(state) {
             Ok(state) => Ok(state),

@@ -1,9 +1,11 @@
 //! Reads on beyond a window that is full of failing events, and finds those that can pass. No I/O.
 //!
-//! After an import of 100,000 products, a receiver that rejects `product.*` fills the window, and the next stock event is far behind it.
-//! A wrong secret fills it too, so the events can be neither set aside nor all kept in memory. The scout skips the types that fail, and
-//! brings the others into the window. A receiver may reject only some events of a type, so it also picks one of each skipped type from
-//! every page as a probe. The ordinary reader follows, and adds the skipped events as the window empties.
+//! After an import of 100,000 products, a receiver that rejects `product.*` fills the window, and
+//! the next stock event is far behind it. A wrong secret fills it too, so the events can be neither
+//! set aside nor all kept in memory. The scout skips the types that fail, and brings the others
+//! into the window. A receiver may reject only some events of a type, so it also picks one of each
+//! skipped type from every page as a probe. The ordinary reader follows, and adds the skipped
+//! events as the window empties.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hasher as _};
@@ -12,7 +14,8 @@ use fixedbitset::FixedBitSet;
 
 use super::window::{Item, Window};
 
-/// Size of the set of subjects: 1 MiB. After a million subjects, one in nine new ones is mistaken for a skipped one and waits too.
+/// Size of the set of subjects: 1 MiB. After a million subjects, one in nine new ones is mistaken
+/// for a skipped one and waits too.
 const BITS: usize = 1 << 23;
 
 pub(super) struct Scout<C> {
@@ -34,7 +37,8 @@ impl<C> Scout<C> {
         }
     }
 
-    /// Returns the events of the next page that belong in the window. Without `has_room`, they are only probes.
+    /// Returns the events of the next page that belong in the window. Without `has_room`, they are
+    /// only probes.
     pub(super) fn pick(
         &mut self,
         page: Vec<Item>,

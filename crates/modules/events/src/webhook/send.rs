@@ -80,8 +80,9 @@ impl Webhook {
             status: response.map(|response| response.status),
             duration_ms: clock.monotonic().saturating_sub(start).as_millis() as u64,
             error: reply.as_ref().err().map(clip),
-            // A configured URL can be that of an internal service, whose responses are not for API callers.
-            // Custom headers can be short, and echoed in any encoding, so no filter would find them all.
+            // A configured URL can be that of an internal service, whose responses are not for API
+            // callers. Custom headers can be short, and echoed in any encoding, so no filter would
+            // find them all.
             response: response
                 .filter(|_| !spec.is_configured() && spec.headers.is_empty())
                 .map(|response| response.body.clone()),
@@ -90,7 +91,8 @@ impl Webhook {
         (attempt, reply)
     }
 
-    /// Sends a batch to a broker. It connects if `sender` is `None`, and leaves the connection there if it still works.
+    /// Sends a batch to a broker. It connects if `sender` is `None`, and leaves the connection
+    /// there if it still works.
     pub(crate) async fn send_to_broker(
         &self,
         sender: &mut Option<Box<dyn Sender>>,

@@ -1,17 +1,22 @@
 //! The events that have been read and not confirmed, and the choice of those to send next. No I/O.
 //!
-//! Only the oldest event of each subject is sent, which keeps the order. A failure can mean three things:
+//! Only the oldest event of each subject is sent, which keeps the order. A failure can mean three
+//! things:
 //!
-//! * **The event is the cause.** A receiver answers 400 to `product.*` and accepts the rest. A rejection therefore never delays the first
-//!   attempt of another event. Once a later event has passed, the rejected one gets its remaining attempts and is set aside.
-//! * **Everything is rejected**, for example after a wrong secret. It looks the same, except that no later event passes. So nothing is set
-//!   aside, and the retries share one backoff.
-//! * **The destination is down or overloaded.** The window backs off, and then grows again from one request.
+//! * **The event is the cause.** A receiver answers 400 to `product.*` and accepts the rest. A
+//!   rejection therefore never delays the first attempt of another event. Once a later event has
+//!   passed, the rejected one gets its remaining attempts and is set aside.
+//! * **Everything is rejected**, for example after a wrong secret. It looks the same, except that
+//!   no later event passes. So nothing is set aside, and the retries share one backoff.
+//! * **The destination is down or overloaded.** The window backs off, and then grows again from one
+//!   request.
 //!
-//! Receivers often treat the types of events differently, for example behind a gateway with one dead backend. So while something fails,
-//! the types take turns, and only a request for a lower rate pauses a type that has not failed itself.
+//! Receivers often treat the types of events differently, for example behind a gateway with one
+//! dead backend. So while something fails, the types take turns, and only a request for a lower
+//! rate pauses a type that has not failed itself.
 //!
-//! A window can start with `feed.gap`. All other events wait until it has passed, or until the receiver evidently does not want it.
+//! A window can start with `feed.gap`. All other events wait until it has passed, or until the
+//! receiver evidently does not want it.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::sync::Arc;
@@ -30,13 +35,14 @@ const BACKOFF: Backoff = Backoff {
 };
 /// Number of attempts after which an event can be set aside.
 const MAX_ATTEMPTS: u32 = 3;
-/// Time for which an event must have failed in addition, if the destination has not rejected it. An overload hits some requests and not
-/// others.
+/// Time for which an event must have failed in addition, if the destination has not rejected it. An
+/// overload hits some requests and not others.
 const OVERLOAD: Duration = Duration::from_secs(30);
 
 /// Number of consecutive failures after which a type can hold up the events behind it.
 const STREAK: u32 = 3;
-/// Number of rejections after which `feed.gap` is treated like any other event. They take about two minutes.
+/// Number of rejections after which `feed.gap` is treated like any other event. They take about two
+/// minutes.
 const MAX_GAP_REJECTIONS: u32 = 10;
 
 /// Result of an attempt. In a batch, they are settled in this order.
@@ -56,7 +62,8 @@ pub(super) struct Item {
     /// Number of its entry; 0 for `feed.gap`.
     pub(super) seq: i64,
     pub(super) committed_at: Timestamp,
-    /// Whether a [`Scout`](super::scout::Scout) has picked it as a sample. It is read again later, so a rejection just removes it.
+    /// Whether a [`Scout`](super::scout::Scout) has picked it as a sample. It is read again later,
+    /// so a rejection just removes it.
     pub(super) is_probe: bool,
 }
 
@@ -110,7 +117,8 @@ pub(super) struct Window<C> {
     retry_at: Duration,
     /// End of the pause for all types.
     paused_until: Duration,
-    /// The event that has last found the destination unavailable. As long as it is the only one, it can be the cause.
+    /// The event that has last found the destination unavailable. As long as it is the only one, it
+    /// can be the cause.
     last_unavailable: Option<u64>,
     /// Number of rejections of `feed.gap` while the other events waited for it.
     gap_rejections: u32,
@@ -165,14 +173,16 @@ impl<C> Window<C> {
             .is_none_or(|lane| lane.failures == 0)
     }
 
-    /// Whether an event would wait for its subject, or behind others of its type for the end of an outage.
+    /// Whether an event would wait for its subject, or behind others of its type for the end of an
+    /// outage.
     pub(super) fn would_wait(&self, event: &Event) -> bool {
         let is_down = |lane: &Lane| lane.is_unavailable && !lane.untried.is_empty();
         self.subjects.contains_key(&event.key) || self.lanes.get(&event.r#type).is_some_and(is_down)
     }
 
-    /// Returns the waiting event that `item` makes unnecessary. After an hour's outage, a bestseller has 3,600 `quantity.changed` events,
-    /// which all say the same. We keep the newer one, because the receiver may already know the older one's id and ignore it.
+    /// Returns the waiting event that `item` makes unnecessary. After an hour's outage, a
+    /// bestseller has 3,600 `quantity.changed` events, which all say the same. We keep the newer
+    /// one, because the receiver may already know the older one's id and ignore it.
     fn superseded_by(&mut self, item: &Item) -> Option<&mut Item> {
         let can_merge = |item: &Item| item.event.r#type == QUANTITY_CHANGED && !item.is_probe;
         // The first event of a subject may be in flight.
@@ -210,7 +220,8 @@ impl<C> Window<C> {
         self.events.insert(number, pending);
     }
 
-    /// Returns the events to send now, with their numbers. At most `capacity` are in flight afterwards.
+    /// Returns the events to send now, with their numbers. At most `capacity` are in flight
+    /// afterwards.
     pub(super) fn take(&mut self, now: Duration, capacity: usize) -> Vec<(u64, Event)> {
         self.limit = self.limit.min(capacity);
         if now < self.paused_until {
@@ -218,7 +229,8 @@ impl<C> Window<C> {
         }
         let mut started = Vec::new();
         while self.in_flight < self.limit {
-            // Neither kind can starve the other: a pass gives the turn to a retry, and a failure to a new event.
+            // Neither kind can starve the other: a pass gives the turn to a retry, and a failure to
+            // a new event.
             let next = if self.has_just_passed {
                 self.next_retry(now).or_else(|| self.next_untried(now))
             } else {

@@ -1,9 +1,10 @@
 //! Downloads of images by URL, with protection against server-side request forgery (SSRF).
 //!
-//! A process has a few download slots for each host. They rarely run out, because a worker claims only as many jobs as it can render. But
-//! while a slow host keeps its jobs waiting, the worker claims further ones, since a claim cannot tell which of them are for other hosts.
-//! Those that find no slot are snoozed until their *turn*. Each priority has its own sequence of turns, so an urgent job does not queue
-//! behind a bulk import.
+//! A process has a few download slots for each host. They rarely run out, because a worker claims
+//! only as many jobs as it can render. But while a slow host keeps its jobs waiting, the worker
+//! claims further ones, since a claim cannot tell which of them are for other hosts. Those that
+//! find no slot are snoozed until their *turn*. Each priority has its own sequence of turns, so an
+//! urgent job does not queue behind a bulk import.
 
 use std::collections::{BTreeMap, HashMap};
 use std::error::Error;
@@ -25,9 +26,11 @@ use super::upload::SavedFile;
 
 const MAX_REDIRECTS: usize = 5;
 const SLOTS_PER_HOST: usize = 4;
-/// Time between the turns of jobs that found no slot. It bounds the cost of a large backlog, which would otherwise be polled.
+/// Time between the turns of jobs that found no slot. It bounds the cost of a large backlog, which
+/// would otherwise be polled.
 const PACE: Duration = Duration::from_millis(50);
-/// Longest wait for a slot, which a worker with more cores than slots needs even for a fast host. It is also the shortest snooze.
+/// Longest wait for a slot, which a worker with more cores than slots needs even for a fast host.
+/// It is also the shortest snooze.
 const SLOT_WAIT: Duration = Duration::from_secs(1);
 /// Time that a snoozed job may need to be claimed after its turn has come.
 const TURN_GRACE: Duration = Duration::from_secs(2);
@@ -61,7 +64,8 @@ impl Downloads {
         self.pauses().get(host).copied().filter(|end| *end > now)
     }
 
-    /// Stops the requests to a host. A shorter pause from a concurrent request does not end a longer one.
+    /// Stops the requests to a host. A shorter pause from a concurrent request does not end a
+    /// longer one.
     fn pause(&self, host: &str, now: Duration, wait: Duration) {
         let mut pauses = self.pauses();
         pauses.retain(|_, end| *end > now);
@@ -76,7 +80,8 @@ impl Downloads {
     }
 }
 
-/// The hosts in use for each purpose. `None` has the turns of the jobs that found all slots of the process taken.
+/// The hosts in use for each purpose. `None` has the turns of the jobs that found all slots of the
+/// process taken.
 type Hosts = HashMap<(&'static str, Option<String>), Host>;
 
 /// Permit for one download. Its reference count is the number of permits of its host, plus one.
@@ -95,7 +100,8 @@ impl Host {
         Arc::strong_count(&self.slot) - 1
     }
 
-    /// Returns the number of slots that a job must leave free: one if a more urgent job waits for its turn.
+    /// Returns the number of slots that a job must leave free: one if a more urgent job waits for
+    /// its turn.
     fn reserved(&self, priority: Priority) -> usize {
         usize::from(self.turns.keys().any(|waiting| *waiting < priority))
     }
@@ -108,7 +114,8 @@ impl Host {
 }
 
 impl Images {
-    /// Takes a slot for the host of `url`. Each `purpose` has its own, so that the jobs of an import do not lock out requests.
+    /// Takes a slot for the host of `url`. Each `purpose` has its own, so that the jobs of an
+    /// import do not lock out requests.
     pub(crate) async fn slot(
         &self,
         purpose: &'static str,
@@ -126,7 +133,8 @@ impl Images {
         }
     }
 
-    /// Returns `None` if the caller should wait for a slot, which it does until `deadline` unless others have already waited in vain.
+    /// Returns `None` if the caller should wait for a slot, which it does until `deadline` unless
+    /// others have already waited in vain.
     fn try_slot(
         &self,
         purpose: &'static str,
@@ -166,7 +174,8 @@ impl Images {
         Err(ShopError::HostBusy(turn.saturating_sub(now)))
     }
 
-    /// Saves the file at `url` for [`Images::accept`]. The caller holds a slot. Errors contain neither credentials nor the query.
+    /// Saves the file at `url` for [`Images::accept`]. The caller holds a slot. Errors contain
+    /// neither credentials nor the query.
     pub(crate) async fn download(&self, product: Uuid, url: &str) -> Result<SavedFile, ShopError> {
         self.cache.require_writable(product).await?;
         let url = Url::parse(url).map_err(|why| BadUrl(format!("the URL is invalid: {why}")))?;
@@ -175,7 +184,8 @@ impl Images {
         self.save(bytes.boxed()).await
     }
 
-    /// Logs the failed download of a job, once for each host and cause, because an import can have a million URLs of one host.
+    /// Logs the failed download of a job, once for each host and cause, because an import can have
+    /// a million URLs of one host.
     pub(super) fn log_failure(&self, url: &str, error: &ShopError) {
         let cause = match error {
             // See `describe`.
@@ -214,7 +224,8 @@ impl Images {
             };
             let checked = self.settings.addresses.check(&url);
             checked.map_err(|refused| BadUrl(describe(&url, refused)))?;
-            // A slot covers neither the target of a redirect nor a pause that began after it was taken.
+            // A slot covers neither the target of a redirect nor a pause that began after it was
+            // taken.
             let now = clock.monotonic();
             if let Some(end) = self.downloads.paused_until(host, now) {
                 return Err(HostPaused(end.saturating_sub(now)));

@@ -8,7 +8,8 @@ use stanchion_shop::ShopError;
 use super::Images;
 
 impl Images {
-    /// Returns the reason why an image has failed. Messages of transient errors are left out, because they can name servers.
+    /// Returns the reason why an image has failed. Messages of transient errors are left out,
+    /// because they can name servers.
     pub async fn failure(&self, image: Uuid) -> Result<String, ShopError> {
         let Some(job) = self.jobs.job_store().job(JobId(image)).await? else {
             return Ok("the image's job ended without a result and was deleted".to_owned());
@@ -31,7 +32,8 @@ impl Images {
         Ok(reason.to_owned())
     }
 
-    /// Starts the job of an image without renditions again if it has ended. `job` replaces a deleted one.
+    /// Starts the job of an image without renditions again if it has ended. `job` replaces a
+    /// deleted one.
     ///
     /// Returns `false` for a cancelled or completed job, which cannot run again.
     pub(super) async fn restart(&self, image: Uuid, job: NewJob) -> Result<bool, ShopError> {

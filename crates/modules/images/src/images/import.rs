@@ -1,4 +1,5 @@
-//! The job `image.import`, which adds a file from the inbox or from a URL to the product of a variant.
+//! The job `image.import`, which adds a file from the inbox or from a URL to the product of a
+//! variant.
 
 use stanchion_catalog::{ImageEdit, ImagePatch, LockedImages, Variant, check_sku, normalize_sku};
 use stanchion_jobs::{Context, Failure};
@@ -66,7 +67,8 @@ impl Images {
     }
 }
 
-/// Links an image to a variant, unless that is the only one: the image then shows the product as a whole.
+/// Links an image to a variant, unless that is the only one: the image then shows the product as a
+/// whole.
 pub(super) fn link_if_several(locked: &mut LockedImages, variant: Uuid, image: Uuid) {
     if locked.product().variants.len() > 1 {
         locked.link(variant, image);

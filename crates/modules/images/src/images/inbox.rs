@@ -1,9 +1,12 @@
-//! The import of a file from the inbox, which behaves like a folder: the object key identifies the image.
+//! The import of a file from the inbox, which behaves like a folder: the object key identifies the
+//! image.
 //!
-//! Notifications arrive in any order, so a job ignores what its notification says about the content, and reads the file as it is now.
-//! That leaves one race: a job reads the old bytes, the file is overwritten, and the job for the new bytes finishes first. Modification
-//! times cannot decide it, because S3 has whole seconds and sync tools preserve old times. Instead, each import of a file stores a new
-//! id. A job that finds another id than before it read the file writes nothing, and starts again.
+//! Notifications arrive in any order, so a job ignores what its notification says about the
+//! content, and reads the file as it is now. That leaves one race: a job reads the old bytes, the
+//! file is overwritten, and the job for the new bytes finishes first. Modification times cannot
+//! decide it, because S3 has whole seconds and sync tools preserve old times. Instead, each import
+//! of a file stores a new id. A job that finds another id than before it read the file writes
+//! nothing, and starts again.
 
 mod folder;
 mod names;
@@ -35,12 +38,14 @@ struct File<'a> {
     rendered: Rendered,
     /// Id of the last import of this key before the file was read.
     last_import: Option<Uuid>,
-    /// Files of the variant with the same bytes that have left the inbox. Their image would otherwise keep its old place after a rename.
+    /// Files of the variant with the same bytes that have left the inbox. Their image would
+    /// otherwise keep its old place after a rename.
     renamed: Vec<String>,
 }
 
 impl Images {
-    /// Gives a variant's product the current content of a file. An earlier image of that file stays until the new one is rendered.
+    /// Gives a variant's product the current content of a file. An earlier image of that file stays
+    /// until the new one is rendered.
     pub(super) async fn import_file(
         &self,
         variant: &Variant,
@@ -59,7 +64,8 @@ impl Images {
                 let reason = format!("`media.inbox` has no file {key:?}");
                 return Err(Failure::permanent(reason));
             }
-            // If the inbox responds, it is this file's fault and no outage. Its name may be too long, for example.
+            // If the inbox responds, it is this file's fault and no outage. Its name may be too
+            // long, for example.
             Err(ObjectsError::Unavailable(why)) => {
                 inbox.probe().await?;
                 let reason = format!("cannot read {key:?} from `media.inbox`: {why}");
@@ -72,7 +78,8 @@ impl Images {
         let content_hash = *upload.hash.as_bytes();
         let previous_names = folder::previous_names(&before, key, variant.id, content_hash);
         let renamed = renamed(inbox, previous_names).await?;
-        // Sync tools upload unchanged files again, and variants share their photos. Neither is rendered twice.
+        // Sync tools upload unchanged files again, and variants share their photos. Neither is
+        // rendered twice.
         let source = source_of(&format!("inbox:{}", upload.hash));
         let _lock = self.downloads.sources.lock(&source).await;
         let rendered = if let Some(rendered) = self.find_rendered(&source).await? {

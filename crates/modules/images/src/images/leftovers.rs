@@ -15,7 +15,8 @@ pub(super) const RENDER_PREFIX: &str = "stanchion-render-";
 const OBJECTS_INTERVAL: Duration = Duration::from_hours(6);
 
 impl Images {
-    /// Deletes incomplete files of killed processes from the directory of the object store, forever.
+    /// Deletes incomplete files of killed processes from the directory of the object store,
+    /// forever.
     pub async fn remove_unfinished_objects(&self) {
         if !self.settings.collect {
             return;
@@ -31,7 +32,8 @@ impl Images {
         }
     }
 
-    /// Deletes files of killed processes from the working directory, forever. Run it in all processes that take uploads or render.
+    /// Deletes files of killed processes from the working directory, forever. Run it in all
+    /// processes that take uploads or render.
     pub async fn remove_leftovers(&self) {
         let min_age = self.leftover_age();
         let mut ticks = tokio::time::interval(min_age);
@@ -51,7 +53,8 @@ impl Images {
         }
     }
 
-    /// Age from which a file cannot be in use: twice the longest time for an upload and a rendering.
+    /// Age from which a file cannot be in use: twice the longest time for an upload and a
+    /// rendering.
     fn leftover_age(&self) -> Duration {
         2 * (self.settings.upload_timeout + self.settings.render_timeout + TRANSFER_TIMEOUT)
     }

@@ -1,7 +1,9 @@
-//! The image URLs that an import states for its products, and the job `image.download`, which applies them.
+//! The image URLs that an import states for its products, and the job `image.download`, which
+//! applies them.
 //!
-//! A job reads the current list under the lock of its product, so jobs of older imports can run in any order. Only imports write
-//! the list, and only jobs write what was applied of it, so neither can undo a concurrent change of the other.
+//! A job reads the current list under the lock of its product, so jobs of older imports can run in
+//! any order. Only imports write the list, and only jobs write what was applied of it, so neither
+//! can undo a concurrent change of the other.
 
 mod outdated;
 
@@ -61,8 +63,8 @@ impl ImageLists {
         }
     }
 
-    /// Stores the lists that need new jobs together with these, and retries the failed downloads of the others. Returns the number of
-    /// new jobs, and the states of the images before they run.
+    /// Stores the lists that need new jobs together with these, and retries the failed downloads of
+    /// the others. Returns the number of new jobs, and the states of the images before they run.
     pub async fn store(
         &self,
         lists: Vec<NewList<'_>>,
@@ -137,7 +139,8 @@ impl ImageLists {
         Ok(progress)
     }
 
-    /// Creates a job for each URL, and records it in the list. A change without any URL needs one job too.
+    /// Creates a job for each URL, and records it in the list. A change without any URL needs one
+    /// job too.
     fn assign_jobs(&self, new: &mut NewList<'_>) -> Result<Vec<NewJob>, JobsError> {
         let product = new.list.product;
         let job = |url: Option<&str>| {
@@ -160,7 +163,8 @@ impl ImageLists {
     }
 }
 
-/// Job that brings a product in line with its list, and downloads one image if the product lacks it.
+/// Job that brings a product in line with its list, and downloads one image if the product lacks
+/// it.
 pub(super) struct DownloadImage;
 
 #[derive(Serialize, Deserialize)]
@@ -201,7 +205,8 @@ impl Images {
         let source = source_of(&url);
         let (slot, _lock) = self.take_turn(&url, context).await?;
         let known = self.find_rendered(&source).await?;
-        // The list is applied before the download, so that a broken URL does not hold up its other changes.
+        // The list is applied before the download, so that a broken URL does not hold up its other
+        // changes.
         let was_lacking = self.apply_list(product, &source, known.as_ref()).await;
         if was_lacking.map_err(failure)? && known.is_none() {
             let rendered = self.store_url(product, &url, slot, context).await?;
@@ -211,8 +216,8 @@ impl Images {
         Ok(())
     }
 
-    /// Brings a product in line with its list, as far as the images are downloaded. Returns whether it lacked the image from `source`,
-    /// and adds `rendered` in that case.
+    /// Brings a product in line with its list, as far as the images are downloaded. Returns whether
+    /// it lacked the image from `source`, and adds `rendered` in that case.
     async fn apply_list(
         &self,
         product: Uuid,
@@ -254,7 +259,8 @@ impl Images {
         Ok(is_lacking)
     }
 
-    /// Takes the images that can be removed now out of `list`, and returns them. `added` is the source of an image that needs room.
+    /// Takes the images that can be removed now out of `list`, and returns them. `added` is the
+    /// source of an image that needs room.
     fn drop_outdated(
         &self,
         list: &mut ImageList,
@@ -272,7 +278,8 @@ impl Images {
             let exchanged = kept.iter().position(fits);
             removed.push(kept.remove(exchanged.ok_or(ShopError::TooManyImages { max })?));
         }
-        // A listed source stays without its image, so that an image that a client has deleted does not return.
+        // A listed source stays without its image, so that an image that a client has deleted does
+        // not return.
         list.applied.downloaded.retain(|source, image| {
             list.listed.iter().any(|listed| listed.source == *source)
                 || kept.iter().any(|outdated| outdated.image == *image)
@@ -281,7 +288,8 @@ impl Images {
     }
 }
 
-/// Gives the images that lists have added their positions and alternative texts. The first of several entries of an image counts.
+/// Gives the images that lists have added their positions and alternative texts. The first of
+/// several entries of an image counts.
 fn arrange(list: &ImageList, locked: &mut LockedImages) -> Result<(), CatalogError> {
     let mut open = list.images.clone();
     for (listed, position) in list.listed.iter().zip(0..) {
@@ -298,8 +306,8 @@ fn arrange(list: &ImageList, locked: &mut LockedImages) -> Result<(), CatalogErr
     Ok(())
 }
 
-/// Links the downloaded images to their variants. Only the difference to the links of earlier jobs is applied, so that the changes of
-/// clients stay.
+/// Links the downloaded images to their variants. Only the difference to the links of earlier jobs
+/// is applied, so that the changes of clients stay.
 fn link(list: &mut ImageList, locked: &mut LockedImages) {
     let mut links = BTreeSet::new();
     let mut waiting: BTreeSet<Uuid> = BTreeSet::new();
@@ -313,8 +321,9 @@ fn link(list: &mut ImageList, locked: &mut LockedImages) {
             None => waiting.extend(&listed.variants),
         }
     }
-    // A variant keeps its old image until the new one is ready. An image that awaits its removal keeps its links too, because the photo
-    // of a disabled variant would become public without them.
+    // A variant keeps its old image until the new one is ready. An image that awaits its removal
+    // keeps its links too, because the photo of a disabled variant would become public without
+    // them.
     let before = &list.applied.links;
     let is_kept = |link: &(Uuid, Uuid)| waiting.contains(&link.0) || unlisted.contains(&link.1);
     links.extend(before.iter().copied().filter(is_kept));

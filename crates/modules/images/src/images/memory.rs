@@ -25,7 +25,8 @@ impl MemoryBudget {
         }
     }
 
-    /// Waits for free memory, round robin between senders. Work that needs more than the budget gets all of it.
+    /// Waits for free memory, round robin between senders. Work that needs more than the budget
+    /// gets all of it.
     pub(super) async fn reserve(&self, sender: &str, bytes: u64) -> SemaphorePermit<'_> {
         let _head = self.queues.lock(sender).await;
         let reserved = self.free.acquire_many(mib(bytes).min(self.total_mib));

@@ -11,7 +11,8 @@ use stanchion_store::objects::ObjectsError;
 use super::Images;
 
 impl Images {
-    /// Checks that the store responds, and is not the wrong store, such as the empty mount point of a volume that is gone.
+    /// Checks that the store responds, and is not the wrong store, such as the empty mount point of
+    /// a volume that is gone.
     pub(super) async fn check_store(&self) -> Result<(), ObjectsError> {
         self.objects.ping().await?;
         match self.objects.claim().await {
@@ -23,7 +24,8 @@ impl Images {
     }
 }
 
-/// Turns an error that an outage has caused into [`Failure::Outage`], so that it uses none of the job's attempts.
+/// Turns an error that an outage has caused into [`Failure::Outage`], so that it uses none of the
+/// job's attempts.
 pub(super) fn detect(failure: Failure) -> Failure {
     match failure {
         Failure::Error(error) if is_outage(&*error) => Failure::Outage(error),

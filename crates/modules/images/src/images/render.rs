@@ -82,7 +82,8 @@ pub(super) fn render_job(
 }
 
 impl Images {
-    /// Adds the handlers of all kinds in [`job_kinds`](super::job_kinds) to the handlers of a worker.
+    /// Adds the handlers of all kinds in [`job_kinds`](super::job_kinds) to the handlers of a
+    /// worker.
     pub fn handlers(&self, handlers: Handlers) -> Result<Handlers, Invalid> {
         let images = self.clone();
         let handlers = handlers.with::<ImportImage>(move |args, context: Context| {
@@ -171,7 +172,8 @@ impl Images {
         if !self.is_current(image, task.original).await? {
             return Ok(());
         }
-        // Not the job's recipe, with which a client that can enqueue jobs could publish renditions of any size.
+        // Not the job's recipe, with which a client that can enqueue jobs could publish renditions
+        // of any size.
         let pipeline = self.pipeline_for(image, task.encoding).await?;
         let task = RenderTask {
             recipe: pipeline.recipe.clone(),
@@ -213,8 +215,9 @@ impl Images {
         self.publish(image, files, &task, context).await
     }
 
-    /// Returns our settings for an encoding. A later one gets the widths of the JPEG renditions, whose worker may have had other settings.
-    /// A browser that chooses WebP would otherwise miss some sizes.
+    /// Returns our settings for an encoding. A later one gets the widths of the JPEG renditions,
+    /// whose worker may have had other settings. A browser that chooses WebP would otherwise miss
+    /// some sizes.
     async fn pipeline_for(&self, image: Uuid, encoding: Encoding) -> Result<Pipeline, Failure> {
         let mut pipeline = self.settings.pipeline.clone();
         if encoding == Encoding::Jpeg {
@@ -300,7 +303,8 @@ impl Images {
         Ok(exists)
     }
 
-    /// Adds the renditions to the image, completes the job and enqueues the next encoding, in one transaction.
+    /// Adds the renditions to the image, completes the job and enqueues the next encoding, in one
+    /// transaction.
     async fn publish(
         &self,
         image: Uuid,
@@ -346,7 +350,8 @@ impl Images {
     }
 }
 
-/// Replaces the renditions of one encoding. The result has JPEG before WebP, and wide renditions before narrow ones.
+/// Replaces the renditions of one encoding. The result has JPEG before WebP, and wide renditions
+/// before narrow ones.
 fn merge(renditions: &mut Vec<Rendition>, files: &[(RenderedFile, ObjectKey)], encoding: Encoding) {
     renditions.retain(|rendition| rendition.format != format_name(encoding));
     renditions.extend(

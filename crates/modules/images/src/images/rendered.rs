@@ -1,4 +1,5 @@
-//! Images that are rendered before they are added to a product, as downloads and files from the inbox are.
+//! Images that are rendered before they are added to a product, as downloads and files from the
+//! inbox are.
 
 use std::pin::pin;
 use std::time::Duration;
@@ -22,8 +23,9 @@ use super::sandbox::{self, ORIGINAL};
 use super::upload::describe;
 use super::{Images, Upload, object_key};
 
-/// Time after which a job that waits for a host lets its worker start other jobs. Without this delay, a worker would claim jobs for all
-/// its download slots at once, and an urgent job would wait until they are rendered.
+/// Time after which a job that waits for a host lets its worker start other jobs. Without this
+/// delay, a worker would claim jobs for all its download slots at once, and an urgent job would
+/// wait until they are rendered.
 const SLOW_DOWNLOAD: Duration = Duration::from_millis(250);
 
 /// An image whose files are all in the object store.
@@ -41,8 +43,8 @@ pub struct TrustedImage<'a> {
 }
 
 impl Images {
-    /// Gives products their images in one transaction, ready for use. It needs no job, so that it delays no upload. Products that have been
-    /// deleted are skipped.
+    /// Gives products their images in one transaction, ready for use. It needs no job, so that it
+    /// delays no upload. Products that have been deleted are skipped.
     pub async fn add_trusted(
         &self,
         products: &[(Uuid, Vec<TrustedImage<'_>>)],
@@ -69,7 +71,8 @@ impl Images {
         self.cache.write(add, |()| ids).await
     }
 
-    /// Gives a product the image in the state `ready`. Returns its id, which is an old one if the product has the same bytes already.
+    /// Gives a product the image in the state `ready`. Returns its id, which is an old one if the
+    /// product has the same bytes already.
     ///
     /// The caller checks `max_per_product` for a listed image, because that may replace another.
     pub(super) async fn add_rendered(
@@ -124,7 +127,8 @@ impl Images {
         }))
     }
 
-    /// Downloads an image for `product`, and stores it with its renditions. The slot is free again before the image is decoded.
+    /// Downloads an image for `product`, and stores it with its renditions. The slot is free again
+    /// before the image is decoded.
     pub(super) async fn store_url(
         &self,
         product: Uuid,
@@ -142,7 +146,8 @@ impl Images {
         };
         let upload = upload.inspect_err(|error| self.log_failure(url, error));
         let upload = upload.map_err(|error| match error {
-            // The other jobs of the host go first. Otherwise one URL that always asks for a pause would keep all of them waiting.
+            // The other jobs of the host go first. Otherwise one URL that always asks for a pause
+            // would keep all of them waiting.
             ShopError::HostPaused(wait) => {
                 Failure::Snooze(wait + Duration::from_secs(1).max(wait / 10))
             }
@@ -160,7 +165,8 @@ impl Images {
         let mut renditions = Vec::new();
         let original = upload.hash;
         let directory = upload.directory.path();
-        // The original goes first, so that the retries during an outage of the store render nothing.
+        // The original goes first, so that the retries during an outage of the store render
+        // nothing.
         let key = object_key(Key::Original(original))?;
         self.objects.stage(&key).await?;
         self.objects
@@ -173,7 +179,8 @@ impl Images {
                 encoding,
                 recipe,
             };
-            // Several slow downloads can end together, so the reservation also bounds the number of processes.
+            // Several slow downloads can end together, so the reservation also bounds the number of
+            // processes.
             let needed = upload.probed.memory_bytes.max(RENDER_WEIGHT.memory_bytes);
             let reserved = self.renderings.reserve(IMPORT_QUEUE, needed).await;
             let render = sandbox::render(&self.settings, &task, directory);
@@ -196,7 +203,8 @@ impl Images {
         })
     }
 
-    /// Renders an image as JPEG only, and stores its files. It is decoded outside the sandbox, so `original` must never come from a client.
+    /// Renders an image as JPEG only, and stores its files. It is decoded outside the sandbox, so
+    /// `original` must never come from a client.
     pub async fn store_trusted(&self, original: Bytes) -> Result<Rendered, ShopError> {
         let pipeline = &self.settings.pipeline;
         let probed = pipeline.probe(&original, Extent::Whole)?;

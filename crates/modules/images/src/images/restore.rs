@@ -34,7 +34,8 @@ impl Images {
     }
 }
 
-/// Adds deleted images to their product again, as if they were uploaded. Unlike [`Images`], it needs no object store.
+/// Adds deleted images to their product again, as if they were uploaded. Unlike [`Images`], it
+/// needs no object store.
 ///
 /// # Errors
 /// [`ShopError::TooManyImages`], a conflict if one is already back, and errors of the database.

@@ -1,10 +1,12 @@
 //! Process that decodes one image, with resource limits and without access to files or the network.
 //!
-//! A decoder can abort, hang or use too much memory. The worker therefore starts its own binary again with the argument
-//! `render`. The binary calls [`run`] for this argument, before it starts threads or reads its configuration.
+//! A decoder can abort, hang or use too much memory. The worker therefore starts its own binary
+//! again with the argument `render`. The binary calls [`run`] for this argument, before it starts
+//! threads or reads its configuration.
 //!
-//! A crafted image may take over that process, so its response is untrusted too. It contains the renditions' bytes, but no file name, which
-//! could be that of a secret, and no hash, which could be that of another product's image.
+//! A crafted image may take over that process, so its response is untrusted too. It contains the
+//! renditions' bytes, but no file name, which could be that of a secret, and no hash, which could
+//! be that of another product's image.
 
 mod process;
 #[cfg(all(
@@ -91,7 +93,8 @@ impl RenderedFile {
 #[error("{0}")]
 struct Rejected(String);
 
-/// Starts a process to find out whether this system lets it give up files and the network. If not, images are rendered nevertheless.
+/// Starts a process to find out whether this system lets it give up files and the network. If not,
+/// images are rendered nevertheless.
 pub async fn check() -> anyhow::Result<()> {
     let ended = tokio::time::timeout(CHECK_TIMEOUT, start(None, Path::new("/"))).await;
     let ended = ended.unwrap_or_else(|elapsed| Err(elapsed.into()));
@@ -179,7 +182,8 @@ async fn start(
         .arg("render")
         .current_dir(directory)
         .env_clear()
-        // The memory limit counts reserved address space, so the allocator must reserve little and return memory at once.
+        // The memory limit counts reserved address space, so the allocator must reserve little and
+        // return memory at once.
         .env("MIMALLOC_ARENA_RESERVE", "32MiB")
         .env("MIMALLOC_PURGE_DELAY", "0")
         .stdin(Stdio::piped())

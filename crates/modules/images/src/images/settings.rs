@@ -21,7 +21,8 @@ pub struct ImageSettings {
     pub upload_timeout: Duration,
     /// Time limit for the process that renders an image in one encoding.
     pub render_timeout: Duration,
-    /// Memory for the concurrent renderings of this process. An image that needs more is rendered alone.
+    /// Memory for the concurrent renderings of this process. An image that needs more is rendered
+    /// alone.
     pub memory_bytes: u64,
     /// Whether an upload is decoded before it is accepted. The binary must then call
     /// [`sandbox::run`](super::sandbox::run), also without a worker.
@@ -36,7 +37,8 @@ pub struct ImageSettings {
     pub inbox: Option<Inbox>,
     /// Addresses from which images are downloaded.
     pub addresses: AddressPolicy,
-    /// Largest number of concurrent downloads from all hosts, for the jobs of this process and for its requests each.
+    /// Largest number of concurrent downloads from all hosts, for the jobs of this process and for
+    /// its requests each.
     pub download_slots: usize,
 }
 

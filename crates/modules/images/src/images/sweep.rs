@@ -17,8 +17,8 @@ const MAX_FAILURES: usize = 10;
 impl Images {
     /// Cleans up at this interval, forever. Any number of servers can do so at the same time.
     ///
-    /// A round deletes images of deleted products, marks images as failed if their job has ended without a result, and
-    /// deletes unused files.
+    /// A round deletes images of deleted products, marks images as failed if their job has ended
+    /// without a result, and deletes unused files.
     pub async fn sweep(&self, interval: Duration) {
         let mut ticks = tokio::time::interval(interval);
         let mut orphan = None;
@@ -55,7 +55,8 @@ impl Images {
         }
     }
 
-    /// Deletes the records of images whose product was deleted. `cursor` is the last image of the previous round.
+    /// Deletes the records of images whose product was deleted. `cursor` is the last image of the
+    /// previous round.
     async fn delete_orphans(&self, cursor: &mut Option<Uuid>) -> Result<(), ShopError> {
         let orphans = self.catalog.orphaned_images(*cursor, BATCH).await?;
         each(orphans, cursor, |image| self.delete_orphan(image)).await;
@@ -69,7 +70,8 @@ impl Images {
         Ok(tx.commit().await?)
     }
 
-    /// Gives up the originals of deleted images that can no longer be restored. `cursor` is the last one of the previous round.
+    /// Gives up the originals of deleted images that can no longer be restored. `cursor` is the
+    /// last one of the previous round.
     async fn release_expired(&self, cursor: &mut Option<Uuid>) -> Result<(), ShopError> {
         let expired = self.catalog.expired_images(*cursor, BATCH).await?;
         let release = |id| async move {
@@ -82,7 +84,8 @@ impl Images {
         Ok(())
     }
 
-    /// Marks pending images as failed if their job has ended. `cursor` is the last image of the previous round.
+    /// Marks pending images as failed if their job has ended. `cursor` is the last image of the
+    /// previous round.
     async fn fail_abandoned(&self, cursor: &mut Option<Uuid>) -> Result<(), ShopError> {
         let pending = self.catalog.pending_images(*cursor, BATCH).await?;
         each(pending, cursor, |image| self.fail_if_ended(image)).await;
@@ -98,8 +101,8 @@ impl Images {
 
     /// Returns whether the job of an image has ended.
     ///
-    /// Rendering updates the image in the transaction that completes the job. A completed job with a pending image was
-    /// therefore completed by another worker, for example over HTTP.
+    /// Rendering updates the image in the transaction that completes the job. A completed job with
+    /// a pending image was therefore completed by another worker, for example over HTTP.
     async fn has_ended(&self, image: Uuid) -> Result<bool, ShopError> {
         match self.jobs.get(JobId(image)).await {
             Ok(job) => Ok(job.state.is_final()),
@@ -134,7 +137,8 @@ impl Images {
     }
 }
 
-/// Handles the images of a page one after another, and moves the cursor. A failure does not stop the others.
+/// Handles the images of a page one after another, and moves the cursor. A failure does not stop
+/// the others.
 async fn each<F: Future<Output = Result<(), ShopError>>>(
     page: Vec<Uuid>,
     cursor: &mut Option<Uuid>,

@@ -52,12 +52,13 @@ pub(super) fn describe(hash: ContentHash, bytes: u64, probed: &ImageInfo) -> Ori
 }
 
 impl Images {
-    /// Writes an image to the working directory and checks it. A wrong header ends the upload after the first megabyte.
-    /// While checks wait for memory, they take turns by `sender`, so that one API key cannot block the others.
+    /// Writes an image to the working directory and checks it. A wrong header ends the upload after
+    /// the first megabyte. While checks wait for memory, they take turns by `sender`, so that one
+    /// API key cannot block the others.
     ///
     /// # Errors
-    /// `NotFound` for an unknown product, [`ShopError::SwitchedOff`], [`ShopError::Media`], [`ShopError::Undecodable`],
-    /// [`ShopError::File`], and errors of `bytes`.
+    /// `NotFound` for an unknown product, [`ShopError::SwitchedOff`], [`ShopError::Media`],
+    /// [`ShopError::Undecodable`], [`ShopError::File`], and errors of `bytes`.
     pub async fn receive<E: From<ShopError>>(
         &self,
         sender: &str,
@@ -138,13 +139,15 @@ impl Images {
         tokio::task::spawn_blocking(create).await?
     }
 
-    /// Stores the originals, then adds all images to the product in one transaction. Returns their ids in the same order.
+    /// Stores the originals, then adds all images to the product in one transaction. Returns their
+    /// ids in the same order.
     ///
-    /// A known image keeps its id, and starts again if it has failed. It is replaced if its job was cancelled or completed.
-    /// The job that renders an image has the image's id.
+    /// A known image keeps its id, and starts again if it has failed. It is replaced if its job was
+    /// cancelled or completed. The job that renders an image has the image's id.
     ///
     /// # Errors
-    /// [`ShopError::TooManyImages`], [`ShopError::OriginalDeleted`], and errors of the object store and of the database.
+    /// [`ShopError::TooManyImages`], [`ShopError::OriginalDeleted`], and errors of the object store
+    /// and of the database.
     pub async fn add(
         &self,
         product: Uuid,
@@ -212,7 +215,8 @@ impl Images {
         Ok(new)
     }
 
-    /// Adds an image with the reference to its original and its job. Returns its id, and whether it is known and not ready.
+    /// Adds an image with the reference to its original and its job. Returns its id, and whether it
+    /// is known and not ready.
     async fn record(
         &self,
         tx: &mut Tx,
@@ -268,7 +272,8 @@ impl Images {
         Ok(edited.ok_or(CatalogError::NotFound)?)
     }
 
-    /// Deletes an image and returns the id of its product. Its renditions can be read until they are collected.
+    /// Deletes an image and returns the id of its product. Its renditions can be read until they
+    /// are collected.
     ///
     /// # Errors
     /// `NotFound`, [`ShopError::SwitchedOff`], errors of the database.

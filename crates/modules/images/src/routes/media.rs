@@ -33,8 +33,8 @@ pub(crate) struct RenditionFile(Vec<u8>);
 
 /// Download an image rendition
 ///
-/// The URL depends on the content, so the file can be cached forever. A single byte range is supported (RFC 9110 §14); a request
-/// for several ranges returns the whole file.
+/// The URL depends on the content, so the file can be cached forever. A single byte range is
+/// supported (RFC 9110 §14); a request for several ranges returns the whole file.
 #[utoipa::path(get, path = "/media/{key}", tag = "images",
     params(
         ("key" = String, Path, description = "File name from the `url` of a rendition", min_length = 1, max_length = 100,
@@ -71,13 +71,15 @@ pub(crate) async fn get_rendition(
         .require_default(&Switch::Renditions)?;
     let tag = ETag::new(format_args!("{name}"));
     let is_known = known.is_some_and(|known| known.has(&tag));
-    // `If-None-Match` takes precedence over `Range` (RFC 9110 §13.2.2), and HEAD ignores `Range` (§14.2).
+    // `If-None-Match` takes precedence over `Range` (RFC 9110 §13.2.2), and HEAD ignores `Range`
+    // (§14.2).
     let wanted = if is_known || method == Method::HEAD {
         Wanted::All
     } else {
         wanted(&headers, &tag)
     };
-    // The file is opened even if the client has a copy, because a deleted file must return 404 instead of 304.
+    // The file is opened even if the client has a copy, because a deleted file must return 404
+    // instead of 304.
     let found = images.rendition(&name, wanted).await?;
     let caching = if images.shop.settings().anonymous_read {
         PUBLIC
@@ -120,7 +122,8 @@ fn respond(found: Found, wanted: Wanted, mut headers: HeaderMap) -> Response {
     (status, headers, Body::from_stream(found.stream)).into_response()
 }
 
-/// Returns the requested range. It is ignored if it is invalid (RFC 9110 §14.2) or if `If-Range` has another entity tag.
+/// Returns the requested range. It is ignored if it is invalid (RFC 9110 §14.2) or if `If-Range`
+/// has another entity tag.
 fn wanted(headers: &HeaderMap, tag: &ETag) -> Wanted {
     let is_current = match headers.get(IF_RANGE) {
         None => true,

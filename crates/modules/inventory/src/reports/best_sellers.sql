@@ -1,5 +1,6 @@
--- The products that have sold from the day $5 to the day $6. Any one of its SKUs stands for a product. SQLite looks up the days of each
--- SKU, while PostgreSQL is faster if it first adds up all SKUs.
+-- The products that have sold from the day $5 to the day $6. Any one of its SKUs stands for a
+-- product. SQLite looks up the days of each SKU, while PostgreSQL is faster if it first adds up all
+-- SKUs.
 , listed AS (
     SELECT min(k.sku) AS sku, CAST(-sum(d.sold) AS bigint) AS place, CAST(sum(d.returned) AS bigint) AS returned
     FROM skus AS k CROSS JOIN (

@@ -1,5 +1,6 @@
--- The recent sales of each SKU. $6 is the time and $7 the day of the report, and $8 and $9 are those at which the usual four weeks begin. A
--- SKU that has not been on sale ever since has its own first day. Times are in seconds.
+-- The recent sales of each SKU. $6 is the time and $7 the day of the report, and $8 and $9 are
+-- those at which the usual four weeks begin. A SKU that has not been on sale ever since has its own
+-- first day. Times are in seconds.
 WITH periods AS (
     SELECT s.sku, s.epoch, s.version, s.bundle_count, s.unsellable AS unsellable_by_location,
         coalesce(f.sku, s.sku) AS first_sku, coalesce(f.epoch, s.epoch) AS first_epoch,
@@ -29,7 +30,8 @@ WITH periods AS (
         SELECT sku, epoch, sum(demand)::bigint AS demand FROM stanchion_stock.daily_sales WHERE day >= $9 GROUP BY sku, epoch --? postgres
     ) AS usual ON usual.sku = first_sku AND usual.epoch = first_epoch --? postgres
 ), candidates AS MATERIALIZED (
-    -- Only the ledger knows where a return went. Returns can only lower a rate, so we skip the SKUs that last for $5 days without them.
+    -- Only the ledger knows where a return went. Returns can only lower a rate, so we skip the SKUs
+    -- that last for $5 days without them.
     SELECT r.*, (
         SELECT CAST(coalesce(sum(m.on_hand_delta + coalesce(m.unapplied_delta, 0)), 0) AS bigint)
         FROM (

@@ -29,7 +29,8 @@ pub(crate) struct DailySales {
     /// The day, in the shop's time zone.
     #[schema(value_type = String, format = Date, example = "2027-01-31")]
     pub date: Day,
-    /// Units that were confirmed on this day, without those that have been canceled since. A bundle is one unit.
+    /// Units that were confirmed on this day, without those that have been canceled since. A bundle
+    /// is one unit.
     pub sold: i64,
     /// Units whose return was recorded on this day, whether or not they were restocked.
     pub returned: i64,
@@ -125,7 +126,8 @@ impl ReportedVariant {
 pub(crate) struct Unsold {
     #[serde(flatten)]
     variant: ReportedVariant,
-    /// Units on the shelves of sellable locations; `null` for a bundle, and if the stock is not tracked.
+    /// Units on the shelves of sellable locations; `null` for a bundle, and if the stock is not
+    /// tracked.
     #[schema(required = true)]
     on_hand: Option<i64>,
     /// The day of its last sale, alone or in a bundle; `null` if none is known.
@@ -231,7 +233,8 @@ impl StockTotals {
 pub(crate) struct Reorder {
     #[serde(flatten)]
     variant: ReportedVariant,
-    /// Units to order: `daily_rate` times the days to cover, rounded up, plus `safety_stock`, minus `available` and `preorder_allotment`.
+    /// Units to order: `daily_rate` times the days to cover, rounded up, plus `safety_stock`, minus
+    /// `available` and `preorder_allotment`.
     quantity: i64,
     /// `available` divided by `daily_rate`; 0 if nothing is available.
     days_left: f64,
@@ -241,17 +244,21 @@ pub(crate) struct Reorder {
     sold: i64,
     /// Units that were returned to a sellable location in the same period, alone or in bundles.
     restocked: i64,
-    /// An estimate of the further units that bundles would have used up, if their other components had not been sold out.
+    /// An estimate of the further units that bundles would have used up, if their other components
+    /// had not been sold out.
     missed_in_bundles: f64,
-    /// The time in which the variant was not sold out, at least 1. It covers about the last 28 such days, however long ago they were.
+    /// The time in which the variant was not sold out, at least 1. It covers about the last 28 such
+    /// days, however long ago they were.
     days_on_sale: f64,
     /// Units that are on hand and not promised; negative with backorders.
     available: i64,
     /// The safety stock.
     safety_stock: i64,
-    /// The backorder limit of a preorder, which stands for units that are already on their way; otherwise 0.
+    /// The backorder limit of a preorder, which stands for units that are already on their way;
+    /// otherwise 0.
     preorder_allotment: i64,
-    /// Units at locations that are not sellable. They may be damaged, so `quantity` does not subtract them.
+    /// Units at locations that are not sellable. They may be damaged, so `quantity` does not
+    /// subtract them.
     unsellable: i64,
 }
 

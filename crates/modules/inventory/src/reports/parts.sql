@@ -1,4 +1,5 @@
--- The tracked components of each bundle, with the key of the bundle's sales. A bundle counts as archived if one of its components is.
+-- The tracked components of each bundle, with the key of the bundle's sales. A bundle counts as
+-- archived if one of its components is.
 , components AS (
     SELECT b.sku AS bundle, coalesce(f.sku, b.sku) AS bundle_first_sku, coalesce(f.epoch, b.epoch) AS bundle_first_epoch,
         v.sku, v.track_stock, CAST(c.value ->> 'quantity' AS bigint) AS per_bundle,

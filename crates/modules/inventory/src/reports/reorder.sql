@@ -12,7 +12,8 @@
         CASE WHEN available > 0 THEN available / daily_rate ELSE 0.0 END AS days_left
     FROM rates
 ), listed AS (
-    -- The place is the thousandths of days that are left, and then the fastest seller among those with none. $1 is as in `skus.sql`.
+    -- The place is the thousandths of days that are left, and then the fastest seller among those
+    -- with none. $1 is as in `skus.sql`.
     SELECT *, CAST(1000 * CASE WHEN days_left > 1e15 THEN 1e15 WHEN available > 0 THEN days_left ELSE -daily_rate END AS bigint) AS place,
         (SELECT coalesce(sum(value::bigint), 0)::bigint FROM jsonb_each(unsellable_by_location)) AS unsellable --? postgres
         (SELECT coalesce(sum(value), 0) FROM json_each(unsellable_by_location)) AS unsellable --? !postgres

@@ -1,4 +1,5 @@
--- Each variant with its stock, and with the key of its sales. Unless $1 is true, only those that shoppers can see.
+-- Each variant with its stock, and with the key of its sales. Unless $1 is true, only those that
+-- shoppers can see.
 WITH skus AS (
     SELECT v.sku, v.product_id, v.track_stock AND s.components IS NULL AS has_units, v.cost, v.created_at,
         p.status = 'active' AND v.enabled AS is_for_sale, s.on_hand, s.on_hand - s.reserved AS available,

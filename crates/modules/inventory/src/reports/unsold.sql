@@ -1,6 +1,7 @@
--- The variants that are older than $6, and have not sold since the day $5. Those with units must have been on sale since the time $7, in
--- seconds, or a best seller would be listed when it is restocked after a long wait. A bundle was sold out if one of its components was.
--- If it has ever sold, that also explains why its other components have not.
+-- The variants that are older than $6, and have not sold since the day $5. Those with units must
+-- have been on sale since the time $7, in seconds, or a best seller would be listed when it is
+-- restocked after a long wait. A bundle was sold out if one of its components was. If it has ever
+-- sold, that also explains why its other components have not.
 , interrupted AS (
     SELECT p.bundle FROM parts AS p
     LEFT JOIN stanchion_stock.stock AS s ON s.sku = p.sku

@@ -50,15 +50,17 @@ pub(crate) struct LocationInput {
     /// Display name.
     #[schema(min_length = 1, max_length = 200, example = "Berlin warehouse")]
     name: String,
-    /// Reservations try locations with a lower number first. Without it, a new location gets 0, and an existing one keeps its priority.
+    /// Reservations try locations with a lower number first. Without it, a new location gets 0, and
+    /// an existing one keeps its priority.
     #[serde(default)]
     priority: Option<i32>,
-    /// `false` for a location that holds damaged, quarantined or incoming units. It can change only while the location is empty. Without
-    /// it, a new location is sellable, and an existing one stays as it is.
+    /// `false` for a location that holds damaged, quarantined or incoming units. It can change only
+    /// while the location is empty. Without it, a new location is sellable, and an existing one
+    /// stays as it is.
     #[serde(default)]
     sellable: Option<bool>,
-    /// Whether shoppers may ask `/v1/availability` about this location. Without it, a new location is not public, and an existing one stays
-    /// as it is.
+    /// Whether shoppers may ask `/v1/availability` about this location. Without it, a new location
+    /// is not public, and an existing one stays as it is.
     #[serde(default)]
     public: Option<bool>,
 }
@@ -142,7 +144,8 @@ pub(crate) async fn put_location(
 
 /// Delete an empty location
 ///
-/// It must have no units and no unshipped reservations. Its movements remain in the ledger. The location `default` cannot be deleted.
+/// It must have no units and no unshipped reservations. Its movements remain in the ledger. The
+/// location `default` cannot be deleted.
 #[utoipa::path(delete, path = "/v1/locations/{code}", tag = "stock", params(Code),
     responses((status = 204, description = "Deleted"), DeleteLocationProblems))]
 pub(crate) async fn delete_location(

@@ -41,8 +41,8 @@ struct ReportBasis {
     /// The IANA time zone in which the days begin.
     #[schema(example = "Europe/Berlin")]
     time_zone: String,
-    /// At least this many orders have changes that the report lacks. That takes about a second, or minutes in a large shop after an
-    /// upgrade or a change of the time zone.
+    /// At least this many orders have changes that the report lacks. That takes about a second, or
+    /// minutes in a large shop after an upgrade or a change of the time zone.
     pending_orders: i64,
 }
 

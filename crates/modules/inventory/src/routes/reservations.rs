@@ -38,7 +38,8 @@ fn respond(inventory: &Inventory, reservation: &Reservation) -> Response {
     )
 }
 
-/// Takes a step of a reservation, unless its idempotency key has an outcome. A retry gets the response of the first request.
+/// Takes a step of a reservation, unless its idempotency key has an outcome. A retry gets the
+/// response of the first request.
 async fn step_once(
     inventory: &Inventory,
     caller: &Caller,
@@ -57,7 +58,8 @@ async fn step_once(
     once_in_stock(inventory, Wanted::new(key, Some(id), None), change, replay).await
 }
 
-/// Checks the lines of a request. Their SKUs are normalized first, so that two encodings of one SKU are a duplicate.
+/// Checks the lines of a request. Their SKUs are normalized first, so that two encodings of one SKU
+/// are a duplicate.
 fn checked(mut lines: Vec<Line>) -> Result<Lines, Problem> {
     for line in &mut lines {
         line.sku = normalize_sku(std::mem::take(&mut line.sku));
@@ -70,7 +72,8 @@ fn checked(mut lines: Vec<Line>) -> Result<Lines, Problem> {
     Ok(lines)
 }
 
-/// Checks the locations of a request. Only a missing list stands for all locations, because an empty one is more likely a bug.
+/// Checks the locations of a request. Only a missing list stands for all locations, because an
+/// empty one is more likely a bug.
 fn checked_locations(codes: Option<Vec<String>>) -> Result<Vec<String>, Problem> {
     if codes.as_ref().is_some_and(Vec::is_empty) {
         let why = "must not be empty: omit it or send `null` to use all locations";

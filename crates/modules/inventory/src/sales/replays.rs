@@ -1,7 +1,8 @@
 //! Lookup of idempotency keys before a change of stock.
 //!
-//! A retry must get its response even while its rows are locked, so the lookup has a round trip of its own. On PostgreSQL, that pipeline also
-//! reads the reservation and the statuses of the variants, which the change would otherwise wait for one by one.
+//! A retry must get its response even while its rows are locked, so the lookup has a round trip of
+//! its own. On PostgreSQL, that pipeline also reads the reservation and the statuses of the
+//! variants, which the change would otherwise wait for one by one.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
@@ -140,8 +141,8 @@ async fn read_in_one_pipeline(
 }
 
 impl Sales {
-    /// Prepares a change of stock, within the deadline of the stock. Concurrent lookups share their statements. Keep the result until the
-    /// change has ended.
+    /// Prepares a change of stock, within the deadline of the stock. Concurrent lookups share their
+    /// statements. Keep the result until the change has ended.
     pub(crate) async fn look_up(&self, wanted: Wanted) -> Result<Found, ShopError> {
         let saves_round_trip =
             self.is_on_postgres() && wanted.reservation.is_some() && !wanted.skus.is_empty();
@@ -171,7 +172,8 @@ impl Sales {
             .unwrap_or_else(|_| Err(StoreError::Busy("timed out waiting for other changes").into()))
     }
 
-    /// Responds to the retry of a new or changed reservation with the first refusal, or with the reservation in its current state.
+    /// Responds to the retry of a new or changed reservation with the first refusal, or with the
+    /// reservation in its current state.
     pub async fn replay_reservation(&self, outcome: Outcome) -> Result<Reservation, ShopError> {
         let first = Reservation::try_from(outcome)?;
         Ok(self.stock.refresh(&first).await?)

@@ -1,6 +1,8 @@
--- The variants with their available units and their `level`, which is the position of an `Availability`: at the location $1, or in the
--- whole shop if it is NULL. It repeats `Supply::exact`, so that the database can filter and sort. Uncounted variants have no `available`.
--- $11 is true for short SKUs only. In `elsewhere`, the empty key has the backorders, and the default location has the rest of the totals.
+-- The variants with their available units and their `level`, which is the position of an
+-- `Availability`: at the location $1, or in the whole shop if it is NULL. It repeats
+-- `Supply::exact`, so that the database can filter and sort. Uncounted variants have no
+-- `available`. $11 is true for short SKUs only. In `elsewhere`, the empty key has the backorders,
+-- and the default location has the rest of the totals.
 WITH bundles AS (
     SELECT b.sku,
         min(CASE
@@ -43,7 +45,8 @@ WITH bundles AS (
             ELSE stanchion_stock.available_at_default(s) --? postgres
             ELSE s.on_hand - s.reserved - (SELECT sum((e.value ->> 'on_hand') - (e.value ->> 'reserved')) FROM json_each(s.elsewhere) AS e) --? !postgres
         END AS available,
-        -- NULL unless a safety stock applies. It is kept from the total, so it limits every location.
+        -- NULL unless a safety stock applies. It is kept from the total, so it limits every
+        -- location.
         CASE WHEN v.track_stock AND s.safety_stock > 0 AND s.backorder_limit = 0 THEN s.on_hand - s.reserved - s.safety_stock END AS offerable,
         -- A backorder has no location.
         $1 IS NULL AND s.on_hand - s.reserved + s.backorder_limit > 0 AS can_backorder

@@ -1,7 +1,7 @@
 //! Announces the SKUs whose quantity may have changed, at most about once a second each.
 //!
-//! The stock and the catalog note the SKUs that they write. This task adds the bundles that contain them, because a sale would need another
-//! round trip to look those up.
+//! The stock and the catalog note the SKUs that they write. This task adds the bundles that contain
+//! them, because a sale would need another round trip to look those up.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -14,7 +14,8 @@ use stanchion_store::{Store, StoreError};
 
 /// Interval at which each server looks for changes.
 pub(super) const INTERVAL: Duration = Duration::from_millis(500);
-/// Time for which a change waits for further ones. Together with the interval, this makes one announcement a second.
+/// Time for which a change waits for further ones. Together with the interval, this makes one
+/// announcement a second.
 const MERGE_DELAY: Duration = Duration::from_millis(750);
 
 const COMPONENTS: &str =
@@ -30,7 +31,8 @@ pub(super) async fn announce(store: Store) -> Result<usize, StoreError> {
     let change = |sku: &String| Change {
         topic: QUANTITY_TOPIC.into(),
         key: sku.clone(),
-        // The stock's version would stay the same when a component sells, or when the product is archived.
+        // The stock's version would stay the same when a component sells, or when the product is
+        // archived.
         version: pending.read_at.as_micros(),
         kind: Kind::Updated,
         state: None,
@@ -39,7 +41,8 @@ pub(super) async fn announce(store: Store) -> Result<usize, StoreError> {
     pending.replace(&store, changes).await
 }
 
-/// Finds the bundles that contain one of the SKUs now. A bundle whose components change in the meantime gets a note of its own.
+/// Finds the bundles that contain one of the SKUs now. A bundle whose components change in the
+/// meantime gets a note of its own.
 async fn bundles_of(
     store: &Store,
     skus: &BTreeSet<String>,

@@ -1,4 +1,5 @@
-//! Keeps the totals of the reports up to date. Both tasks pause while the switch `read-only` is enabled.
+//! Keeps the totals of the reports up to date. Both tasks pause while the switch `read-only` is
+//! enabled.
 
 use std::time::Duration;
 

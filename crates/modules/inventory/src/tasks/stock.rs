@@ -1,4 +1,5 @@
-//! Expiry of reservations, of idempotency keys and of the old part of the ledger, and the age of unshipped orders.
+//! Expiry of reservations, of idempotency keys and of the old part of the ledger, and the age of
+//! unshipped orders.
 
 use std::time::Duration;
 
@@ -9,7 +10,8 @@ use stanchion_web::Background;
 
 /// Interval at which expired reservations are released.
 const SWEEP_INTERVAL: Duration = Duration::from_millis(500);
-/// Maximum number of expired reservations that one transaction releases. Carts with one of their SKUs wait for it.
+/// Maximum number of expired reservations that one transaction releases. Carts with one of their
+/// SKUs wait for it.
 const SWEEP_BATCH: u32 = 200;
 /// Interval at which stored responses of old requests are deleted.
 const PRUNE_INTERVAL: Duration = Duration::from_secs(60);
@@ -20,7 +22,8 @@ const THRESHOLD_INTERVAL: Duration = Duration::from_secs(5);
 /// Interval at which the age of the oldest unshipped order is measured.
 const UNSHIPPED_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Starts the tasks that release expired reservations and delete old idempotency keys. Several servers can do so at the same time.
+/// Starts the tasks that release expired reservations and delete old idempotency keys. Several
+/// servers can do so at the same time.
 pub(crate) fn start_cleanup(background: &Background, stock: &Stock) {
     let sweep = |stock: Stock| async move { stock.expire_due(SWEEP_BATCH).await };
     background.clean_up("stock-sweep", SWEEP_INTERVAL, stock.clone(), sweep);
@@ -38,8 +41,9 @@ pub(crate) async fn measure_unshipped(stock: Stock) {
     }
 }
 
-/// Removes the part of the ledger that is older than `keep`, forever. It pauses while the switch `read-only` is enabled, and while the
-/// reports still have to count such old orders, as after an upgrade.
+/// Removes the part of the ledger that is older than `keep`, forever. It pauses while the switch
+/// `read-only` is enabled, and while the reports still have to count such old orders, as after an
+/// upgrade.
 pub(crate) async fn retain(shop: Shop, keep: Duration) {
     let host = shop.host();
     let retention = Retention::new(&shop.host().store);
@@ -79,7 +83,8 @@ async fn has_counted(shop: &Shop, age: Duration) -> bool {
     })
 }
 
-/// Copies a changed default threshold to the SKUs, forever. It pauses while the switch `read-only` is enabled.
+/// Copies a changed default threshold to the SKUs, forever. It pauses while the switch `read-only`
+/// is enabled.
 pub(crate) async fn apply_threshold(shop: Shop) {
     let default = DefaultThreshold::new(&shop.host().store, shop.stock());
     loop {

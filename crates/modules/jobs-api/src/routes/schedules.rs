@@ -57,7 +57,8 @@ fn view(row: ScheduleRow, now: Timestamp) -> ScheduleView {
 
 /// List schedules
 ///
-/// With `jobs:enqueue`, you see only schedules that were created with the same credentials; with `jobs:admin`, you see all of them.
+/// With `jobs:enqueue`, you see only schedules that were created with the same credentials; with
+/// `jobs:admin`, you see all of them.
 #[utoipa::path(get, path = "/v1/schedules", tag = "jobs", responses((status = 200, description = "Schedules", body = ScheduleList)))]
 pub(crate) async fn list_schedules(
     State(api): State<Arc<JobsApi>>,
@@ -75,8 +76,9 @@ pub(crate) async fn list_schedules(
 
 /// Create or update a schedule
 ///
-/// Enqueues a job each time the cron expression matches, only once however many servers are running. The job needs the same scopes as for
-/// `POST /v1/jobs`. Repeating the request is safe. Omitted fields keep their values, and so do those of `job`.
+/// Enqueues a job each time the cron expression matches, only once however many servers are
+/// running. The job needs the same scopes as for `POST /v1/jobs`. Repeating the request is safe.
+/// Omitted fields keep their values, and so do those of `job`.
 #[utoipa::path(put, path = "/v1/schedules/{name}", tag = "jobs", request_body = ScheduleDefinition,
     params(("name" = String, Path, description = "Name of the schedule", pattern = "^[a-z][a-z0-9._-]{0,63}$")),
     responses((status = 200, description = "The schedule", body = ScheduleView), PutScheduleProblems))]
@@ -132,8 +134,8 @@ pub(crate) async fn put_schedule(
 
 /// Delete a schedule
 ///
-/// Jobs that the schedule has already enqueued remain. With `jobs:enqueue`, you can delete only schedules that were created with the same
-/// credentials.
+/// Jobs that the schedule has already enqueued remain. With `jobs:enqueue`, you can delete only
+/// schedules that were created with the same credentials.
 #[utoipa::path(delete, path = "/v1/schedules/{name}", tag = "jobs",
     params(("name" = String, Path, description = "Name of the schedule", pattern = "^[a-z][a-z0-9._-]{0,63}$")),
     responses((status = 204, description = "Deleted"), DeleteScheduleProblems))]
@@ -166,7 +168,8 @@ fn is_in_queues(caller: &Caller, row: &ScheduleRow) -> bool {
     caller.queues.names().is_none() || caller.queues.allows(&queue_of(row))
 }
 
-/// Whether a stored schedule is beyond the caller's queues. That can be its own, because tokens of one subject can have different queues.
+/// Whether a stored schedule is beyond the caller's queues. That can be its own, because tokens of
+/// one subject can have different queues.
 async fn is_in_other_queue(
     api: &JobsApi,
     caller: &Caller,

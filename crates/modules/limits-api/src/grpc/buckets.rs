@@ -27,7 +27,8 @@ pub(super) struct Buckets {
 }
 
 impl Bucket {
-    /// Whether the cost is higher than the size of the bucket, so that the request can never be allowed.
+    /// Whether the cost is higher than the size of the bucket, so that the request can never be
+    /// allowed.
     pub(super) fn exceeds_burst(&self) -> bool {
         !self.is_postpaid && self.cost > self.limit.burst()
     }

@@ -11,7 +11,8 @@ use tonic::Status;
 
 pub(super) const REFUSED: &str = "stanchion_envoy_rejected_total";
 
-/// Limits the number of concurrent calls, and the time until a response starts. Excess calls are rejected immediately.
+/// Limits the number of concurrent calls, and the time until a response starts. Excess calls are
+/// rejected immediately.
 #[derive(Clone)]
 pub(super) struct ConcurrencyLimit {
     permits: Arc<Semaphore>,

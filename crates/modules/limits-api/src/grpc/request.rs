@@ -1,4 +1,5 @@
-//! Requests as Envoy sends them. Values come from headers, so they are not always UTF-8, although the protocol declares strings.
+//! Requests as Envoy sends them. Values come from headers, so they are not always UTF-8, although
+//! the protocol declares strings.
 
 use prost::Message;
 
@@ -53,7 +54,8 @@ impl From<RawRequest> for RateLimitRequest {
     }
 }
 
-/// Replaces bytes that are not UTF-8 by their hash. It starts with a character that no header can contain.
+/// Replaces bytes that are not UTF-8 by their hash. It starts with a character that no header can
+/// contain.
 fn text(bytes: Vec<u8>) -> String {
     String::from_utf8(bytes).unwrap_or_else(|error| format!("\n{}", blake3::hash(error.as_bytes())))
 }

@@ -23,14 +23,17 @@ pub const MAX_RULE_ENTRIES: usize = 16;
 pub struct Rule {
     /// Domain of the requests.
     pub domain: String,
-    /// Pattern for all entries of a descriptor, in the same order. 1 to [`MAX_RULE_ENTRIES`] entries.
+    /// Pattern for all entries of a descriptor, in the same order. 1 to [`MAX_RULE_ENTRIES`]
+    /// entries.
     pub entries: Vec<RuleEntry>,
     /// Name of the limit. It does not have to exist yet, but matching requests fail until it does.
     pub limit: String,
-    /// Keys of the entries whose values select the bucket. `None` selects all entries, and an empty list shares one bucket.
+    /// Keys of the entries whose values select the bucket. `None` selects all entries, and an empty
+    /// list shares one bucket.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub by: Option<Vec<String>>,
-    /// Whether costs have already arisen, as with `apply_on_stream_done`. They are then always taken, below zero if necessary.
+    /// Whether costs have already arisen, as with `apply_on_stream_done`. They are then always
+    /// taken, below zero if necessary.
     #[serde(default)]
     pub postpaid: bool,
 }
@@ -118,7 +121,8 @@ impl Rules {
         })
     }
 
-    /// Sets the number of leading bits that identify the client in an IPv6 `remote_address`; default 64.
+    /// Sets the number of leading bits that identify the client in an IPv6 `remote_address`;
+    /// default 64.
     #[must_use]
     pub fn with_ipv6_prefix(self, ipv6_prefix: u8) -> Self {
         Self {
@@ -127,9 +131,11 @@ impl Rules {
         }
     }
 
-    /// Finds the limit and the bucket key of a descriptor, and whether it is postpaid; `None` if no rule matches.
+    /// Finds the limit and the bucket key of a descriptor, and whether it is postpaid; `None` if no
+    /// rule matches.
     ///
-    /// A rule with a value takes precedence over a rule that matches any value. The first entry with a difference decides.
+    /// A rule with a value takes precedence over a rule that matches any value. The first entry
+    /// with a difference decides.
     pub fn find(&self, domain: &str, entries: &[Entry]) -> Option<(&LimitName, String, bool)> {
         let matchers = self.domains.get(domain)?;
         let matcher = matchers.iter().find(|matcher| matcher.is_for(entries))?;
@@ -191,8 +197,9 @@ impl Matcher {
     }
 }
 
-/// Builds the key of a bucket. Each text is preceded by its length, so that different descriptors never share a key. A key that
-/// is too long is replaced by its hash. A hash cannot equal another key, because those start with a digit.
+/// Builds the key of a bucket. Each text is preceded by its length, so that different descriptors
+/// never share a key. A key that is too long is replaced by its hash. A hash cannot equal another
+/// key, because those start with a digit.
 fn bucket_key<'a>(
     domain: &str,
     ipv6_prefix: u8,
@@ -217,7 +224,8 @@ fn bucket_key<'a>(
 /// Key of the entry in which Envoy sends the address of a client.
 const ADDRESS: &str = "remote_address";
 
-/// Value of an entry. All addresses of an IPv6 network have the same one, because one client usually controls them.
+/// Value of an entry. All addresses of an IPv6 network have the same one, because one client
+/// usually controls them.
 fn client(entry: &Entry, ipv6_prefix: u8) -> Cow<'_, str> {
     match entry.value.parse::<IpAddr>() {
         Ok(address) if entry.key == ADDRESS => network(address, ipv6_prefix).into(),

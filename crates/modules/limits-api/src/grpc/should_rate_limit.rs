@@ -36,7 +36,8 @@ pub(super) async fn should_rate_limit(
     let mut response = grpc.unary(call, request).await;
     let status = Status::from_header_map(response.headers());
     if status.is_some_and(|status| status.code() == tonic::Code::OutOfRange) {
-        // The message was too large. The library encodes a response only for a request, so it gets an empty one.
+        // The message was too large. The library encodes a response only for a request, so it gets
+        // an empty one.
         let refuse = service_fn(|_: tonic::Request<RawRequest>| {
             std::future::ready(counted(Ok(beyond_bounds())))
         });
@@ -77,7 +78,8 @@ async fn decide(
             Ok(response(&buckets, &decisions))
         }
         Ok(_) => Err(Status::internal("the limiter returned too few decisions")),
-        // Clients can fill the table of gossip with new keys, and can exceed the burst of a part or of a server's share.
+        // Clients can fill the table of gossip with new keys, and can exceed the burst of a part or
+        // of a server's share.
         Err(LimiterError::TooManyBuckets | LimiterError::CostAboveBurst { .. }) => {
             Ok(beyond_bounds())
         }
@@ -85,7 +87,8 @@ async fn decide(
     }
 }
 
-/// Refuses a request that exceeds a bound of the service. After an error, the proxy might forward it without any limit.
+/// Refuses a request that exceeds a bound of the service. After an error, the proxy might forward
+/// it without any limit.
 fn beyond_bounds() -> RateLimitResponse {
     counter!(REFUSED, "reason" => "bounds").increment(1);
     RateLimitResponse {
@@ -94,7 +97,8 @@ fn beyond_bounds() -> RateLimitResponse {
     }
 }
 
-/// Whether one cost exceeds its burst. The request is refused then, so the buckets are only read. Shadow limits never refuse.
+/// Whether one cost exceeds its burst. The request is refused then, so the buckets are only read.
+/// Shadow limits never refuse.
 fn is_refused(buckets: &[Bucket]) -> bool {
     let refuses = |bucket: &Bucket| bucket.exceeds_burst() && !bucket.limit.is_shadow();
     buckets.iter().any(refuses)
@@ -153,7 +157,8 @@ fn response(buckets: &Buckets, decisions: &[Decision]) -> RateLimitResponse {
     }
 }
 
-/// Headers with one entry for each limit. If a limit has several buckets, the one with the fewest tokens counts.
+/// Headers with one entry for each limit. If a limit has several buckets, the one with the fewest
+/// tokens counts.
 fn headers(decided: &[(&Bucket, &Decision)]) -> Vec<HeaderValue> {
     let mut by_limit: Vec<(Arc<Limit>, Decision)> = Vec::with_capacity(decided.len());
     for (bucket, decision) in decided {

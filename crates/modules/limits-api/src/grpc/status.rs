@@ -43,8 +43,8 @@ pub(super) fn unlimited() -> DescriptorStatus {
     }
 }
 
-/// Converts a rate to tokens per unit of time. Prefers the unit that equals its period, then the shortest unit with an integer
-/// of tokens. Other rates are rounded down to a number per year.
+/// Converts a rate to tokens per unit of time. Prefers the unit that equals its period, then the
+/// shortest unit with an integer of tokens. Other rates are rounded down to a number per year.
 fn per_unit(rate: Rate) -> (u32, Unit) {
     let period_us = rate.period().as_micros().max(1);
     let tokens = |seconds: u64| {

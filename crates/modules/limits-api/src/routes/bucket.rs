@@ -46,7 +46,8 @@ fn invalid_key_detail() -> String {
     format!("`key` must have 1 to {MAX_KEY} bytes")
 }
 
-/// One key of a limit. The key is a query parameter, because proxies rewrite the slashes and dots of a path.
+/// One key of a limit. The key is a query parameter, because proxies rewrite the slashes and dots
+/// of a path.
 pub(crate) struct LimitKey {
     pub(super) name: LimitName,
     pub(super) key: String,
@@ -84,7 +85,8 @@ impl FromRequestParts<Arc<LimitsApi>> for LimitKey {
     }
 }
 
-/// Converts any form of a client's address to the key of its bucket, if the limit has a bucket for each client.
+/// Converts any form of a client's address to the key of its bucket, if the limit has a bucket for
+/// each client.
 fn client_key(api: &LimitsApi, name: &LimitName, key: &str) -> Option<String> {
     let configured = api
         .route_limits
@@ -158,7 +160,8 @@ pub(crate) struct RefundInput {
 
 /// Get a bucket
 ///
-/// Reading a bucket takes no tokens. You can also read the bucket for a key that has never been used.
+/// Reading a bucket takes no tokens. You can also read the bucket for a key that has never been
+/// used.
 #[utoipa::path(get, path = "/v1/limits/{name}/bucket", tag = "limits", params(LimitKey),
     responses((status = 200, description = "The bucket", body = BucketView), KeyProblems))]
 pub(crate) async fn get_bucket(
@@ -170,7 +173,8 @@ pub(crate) async fn get_bucket(
 
 /// Reset a bucket
 ///
-/// Clears the bucket's debt and refills it. Other servers may keep denying the bucket key for up to a second.
+/// Clears the bucket's debt and refills it. Other servers may keep denying the bucket key for up to
+/// a second.
 #[utoipa::path(post, path = "/v1/limits/{name}/bucket/reset", tag = "limits", params(LimitKey),
     responses((status = 200, description = "The bucket after the reset", body = BucketView), KeyProblems))]
 pub(crate) async fn reset_bucket(
@@ -189,8 +193,8 @@ pub(crate) async fn reset_bucket(
 
 /// Refund tokens to a bucket
 ///
-/// The tokens pay the debt first, and then fill the bucket up to the burst. If a request is repeated with its `Idempotency-Key`
-/// within 15 minutes, it refunds nothing.
+/// The tokens pay the debt first, and then fill the bucket up to the burst. If a request is
+/// repeated with its `Idempotency-Key` within 15 minutes, it refunds nothing.
 #[utoipa::path(post, path = "/v1/limits/{name}/bucket/refund", tag = "limits", request_body = RefundInput,
     params(LimitKey, IdempotencyKey),
     responses((status = 200, description = "The bucket after the refund", body = BucketView), RefundProblems))]

@@ -35,12 +35,12 @@ pub(crate) struct CheckInput {
     #[serde(default)]
     #[schema(minimum = 0)]
     cost: Option<u64>,
-    /// Whether the cost has already been incurred. If so, the tokens are always taken, even if the bucket goes below zero, and the call is
-    /// allowed if the bucket had a token before.
+    /// Whether the cost has already been incurred. If so, the tokens are always taken, even if the
+    /// bucket goes below zero, and the call is allowed if the bucket had a token before.
     #[serde(default)]
     postpaid: bool,
-    /// Whether to add a `receipt` to the decision, with which you can give the tokens back within a minute. Requires a durable limit or a
-    /// quota, and cannot be combined with `postpaid`.
+    /// Whether to add a `receipt` to the decision, with which you can give the tokens back within a
+    /// minute. Requires a durable limit or a quota, and cannot be combined with `postpaid`.
     #[serde(default)]
     receipt: bool,
     /// Several checks. All take their tokens or none does.
@@ -63,12 +63,12 @@ pub(crate) struct Check {
     #[serde(default)]
     #[schema(minimum = 0)]
     cost: Option<u64>,
-    /// Whether the cost has already been incurred. If so, the tokens are always taken, even if the bucket goes below zero, and the call is
-    /// allowed if the bucket had a token before.
+    /// Whether the cost has already been incurred. If so, the tokens are always taken, even if the
+    /// bucket goes below zero, and the call is allowed if the bucket had a token before.
     #[serde(default)]
     postpaid: bool,
-    /// Whether to add a `receipt` to the decision, with which you can give the tokens back within a minute. Requires a durable limit or a
-    /// quota, and cannot be combined with `postpaid`.
+    /// Whether to add a `receipt` to the decision, with which you can give the tokens back within a
+    /// minute. Requires a durable limit or a quota, and cannot be combined with `postpaid`.
     #[serde(default)]
     receipt: bool,
 }
@@ -89,10 +89,12 @@ pub(crate) struct DecisionView {
     /// Seconds until the bucket is full, or until a quota resets.
     #[schema(minimum = 0)]
     reset_after_seconds: f64,
-    /// Maximum number of tokens that could currently be granted beyond the limit. 0 if the limit is exact.
+    /// Maximum number of tokens that could currently be granted beyond the limit. 0 if the limit is
+    /// exact.
     bound: u64,
-    /// Receipt for `POST /v1/limits/{name}/return`, if the check asked for one. It is missing if the check took no tokens from the
-    /// database: after a denial, with a cost of 0, or during a fallback.
+    /// Receipt for `POST /v1/limits/{name}/return`, if the check asked for one. It is missing if
+    /// the check took no tokens from the database: after a denial, with a cost of 0, or during a
+    /// fallback.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     receipt: Option<String>,
@@ -136,13 +138,16 @@ impl QueryParameters for CheckQuery {
 
 /// Check rate limits
 ///
-/// Takes tokens for all checks in the request, or for none. The status is 200 whether the request is allowed or denied. With `?enforce`, a
-/// denied request gets 429 instead, and every decision comes with the headers `RateLimit` and `RateLimit-Policy`.
+/// Takes tokens for all checks in the request, or for none. The status is 200 whether the request
+/// is allowed or denied. With `?enforce`, a denied request gets 429 instead, and every decision
+/// comes with the headers `RateLimit` and `RateLimit-Policy`.
 ///
-/// If you repeat a request with the same `Idempotency-Key` within 15 minutes, its postpaid costs are not charged again. Other costs would
-/// be charged each time, so a request that has one is rejected if it has an `Idempotency-Key`.
+/// If you repeat a request with the same `Idempotency-Key` within 15 minutes, its postpaid costs
+/// are not charged again. Other costs would be charged each time, so a request that has one is
+/// rejected if it has an `Idempotency-Key`.
 ///
-/// Checking a limit whose `per` is not `check` also requires the scope `limits:admin`, because its buckets protect this API's routes.
+/// Checking a limit whose `per` is not `check` also requires the scope `limits:admin`, because its
+/// buckets protect this API's routes.
 #[utoipa::path(post, path = "/v1/limits/check", tag = "limits", request_body = CheckInput,
     params(IdempotencyKey, CheckQuery),
     responses(
@@ -193,7 +198,8 @@ pub(crate) async fn check_limits(
     Ok(response)
 }
 
-/// Derives the id of a cost from the `Idempotency-Key`, the caller and the body. `target` distinguishes other costs with these.
+/// Derives the id of a cost from the `Idempotency-Key`, the caller and the body. `target`
+/// distinguishes other costs with these.
 pub(super) fn cost_id(
     caller: &Caller,
     target: &str,
@@ -294,7 +300,8 @@ fn owned_check(
     })
 }
 
-/// Refuses a limit that protects routes, unless the caller has `limits:admin`. Call it after getting the limit from the limiter.
+/// Refuses a limit that protects routes, unless the caller has `limits:admin`. Call it after
+/// getting the limit from the limiter.
 pub(super) fn require_checkable(
     api: &LimitsApi,
     caller: &Caller,
@@ -326,7 +333,8 @@ fn view(limit: &Limit, decision: &Decision, receipt: Option<Receipt>) -> Decisio
     }
 }
 
-/// Converts to seconds with at most three decimals. It rounds up, so that a retry after this time is allowed.
+/// Converts to seconds with at most three decimals. It rounds up, so that a retry after this time
+/// is allowed.
 pub(super) fn seconds(wait: Duration) -> f64 {
     wait.as_micros().div_ceil(1_000) as f64 / 1_000.0
 }

@@ -13,8 +13,8 @@ use crate::problems::to_problem;
 
 /// Delete a rate limit
 ///
-/// Its overrides are deleted too, and a new limit with the same name gets new buckets. With `If-Match`, the limit is deleted only if
-/// its `ETag` matches.
+/// Its overrides are deleted too, and a new limit with the same name gets new buckets. With
+/// `If-Match`, the limit is deleted only if its `ETag` matches.
 #[utoipa::path(delete, path = "/v1/limits/{name}", tag = "limits",
     params(
         ("name" = String, Path, description = "Name of the limit", pattern = "^[a-z0-9._-]{1,64}$"),

@@ -18,13 +18,15 @@ use crate::LimitsApi;
 pub(crate) struct LimitList {
     /// Limits from the configuration file, then at most 1,000 stored limits, sorted by name.
     items: Vec<LimitView>,
-    /// Routes to which a stored limit can apply. There are none if `limiter.enabled` is false, and then no limit applies to a route.
+    /// Routes to which a stored limit can apply. There are none if `limiter.enabled` is false, and
+    /// then no limit applies to a route.
     routes: Vec<String>,
 }
 
 /// List all rate limits
 ///
-/// Limits from the configuration file are included. An API key that is restricted to certain limits sees only those.
+/// Limits from the configuration file are included. An API key that is restricted to certain limits
+/// sees only those.
 #[utoipa::path(get, path = "/v1/limits", tag = "limits", params(DetailsQuery),
     responses((status = 200, description = "The limits", body = LimitList)))]
 pub(crate) async fn list_limits(

@@ -63,7 +63,8 @@ pub(crate) async fn list_overrides(
 ) -> Result<Json<OverrideList>, Problem> {
     let mut found = api.registry.overrides().await?;
     found.retain(|one| *one.limit.name() == name);
-    // Overrides outlive a limit that was removed from the configuration, and an operator must be able to find them.
+    // Overrides outlive a limit that was removed from the configuration, and an operator must be
+    // able to find them.
     if found.is_empty() && api.registry.limiter().limit(&name).is_none() {
         return Err(ProblemKind::NOT_FOUND.into());
     }
@@ -78,8 +79,9 @@ pub(crate) async fn list_overrides(
 
 /// Override a rate limit for one bucket key
 ///
-/// The bucket keeps its debt, or as many of its tokens as fit into the new burst. The change applies to this server immediately and to all
-/// others within two seconds. Limits from the configuration file can have overrides too.
+/// The bucket keeps its debt, or as many of its tokens as fit into the new burst. The change
+/// applies to this server immediately and to all others within two seconds. Limits from the
+/// configuration file can have overrides too.
 ///
 /// For a quota, send only `burst`. What the bucket key has used in this period still counts.
 #[utoipa::path(put, path = "/v1/limits/{name}/override", tag = "limits", request_body = OverrideInput, params(LimitKey),

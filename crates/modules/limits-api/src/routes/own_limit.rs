@@ -5,7 +5,8 @@ use stanchion_web::auth::Caller;
 use stanchion_web::extract::Named;
 use stanchion_web::problem::Problem;
 
-/// The name in a request's path. An API key that is restricted to other limits gets 403, whether the limit exists or not.
+/// The name in a request's path. An API key that is restricted to other limits gets 403, whether
+/// the limit exists or not.
 pub(crate) struct OwnLimit(pub(super) LimitName);
 
 impl<S: Send + Sync> FromRequestParts<S> for OwnLimit {

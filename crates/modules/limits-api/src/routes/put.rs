@@ -31,7 +31,8 @@ const READ_ONLY: &[&str] = &["name", "source", "local", "version", "updated_at"]
 /// Fields whose defaults and valid values differ between limits on routes and limits for checks.
 const DEPEND_ON_PER: &[&str] = &["callers", "routes", "fallback", "servers", "initial"];
 
-/// Settings of a rate limit. The defaults apply to a new limit. In an update, omitted fields keep their values.
+/// Settings of a rate limit. The defaults apply to a new limit. In an update, omitted fields keep
+/// their values.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct LimitInput {
@@ -45,8 +46,8 @@ pub(crate) struct LimitInput {
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false)]
     quota: Option<QuotaView>,
-    /// How requests are assigned to buckets. With the default, `check`, your applications check the limit themselves. With any other value,
-    /// the limit applies to this API's routes.
+    /// How requests are assigned to buckets. With the default, `check`, your applications check the
+    /// limit themselves. With any other value, the limit applies to this API's routes.
     #[serde(default)]
     per: Per,
     /// Callers that the limit applies to; default `all`.
@@ -56,7 +57,8 @@ pub(crate) struct LimitInput {
     #[serde(default)]
     #[schema(max_items = 200, example = json!([]))]
     routes: Vec<String>,
-    /// Decision if the buckets are unavailable; default `deny`. On routes, the default is `share`, and `deny` is not allowed.
+    /// Decision if the buckets are unavailable; default `deny`. On routes, the default is `share`,
+    /// and `deny` is not allowed.
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false)]
     fallback: Option<FallbackView>,
@@ -67,8 +69,8 @@ pub(crate) struct LimitInput {
     /// Whether the limit only counts the requests that it would deny, and allows all.
     #[serde(default)]
     shadow: bool,
-    /// Whether the buckets are in the database, whichever store `limiter.backend` selects. The default is false, except for a quota,
-    /// which is always durable.
+    /// Whether the buckets are in the database, whichever store `limiter.backend` selects. The
+    /// default is false, except for a quota, which is always durable.
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false)]
     durable: Option<bool>,
@@ -76,7 +78,8 @@ pub(crate) struct LimitInput {
     #[serde(default)]
     #[schema(minimum = 1, maximum = 64)]
     parts: Option<u16>,
-    /// How many tokens a bucket has before its first use; default `auto`. On routes, it is always `full`.
+    /// How many tokens a bucket has before its first use; default `auto`. On routes, it is always
+    /// `full`.
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false)]
     initial: Option<InitialView>,
@@ -89,16 +92,19 @@ pub(super) fn response_shape() -> ResponseShape {
 
 /// Create or update a rate limit
 ///
-/// The change applies to this server immediately and to all other servers within two seconds. Buckets keep their tokens, up to
-/// the new burst. With `If-Match`, the limit is updated only if its `ETag` matches.
+/// The change applies to this server immediately and to all other servers within two seconds.
+/// Buckets keep their tokens, up to the new burst. With `If-Match`, the limit is updated only if
+/// its `ETag` matches.
 ///
-/// Omitted fields keep their values. Only if `per` changes from or to `check` do `callers`, `routes`, `fallback`, `servers` and `initial`
-/// return to their defaults.
+/// Omitted fields keep their values. Only if `per` changes from or to `check` do `callers`,
+/// `routes`, `fallback`, `servers` and `initial` return to their defaults.
 ///
-/// With `quota`, the limit allows `burst` tokens in each day or month instead of refilling at a rate. A new `burst` keeps what was used.
+/// With `quota`, the limit allows `burst` tokens in each day or month instead of refilling at a
+/// rate. A new `burst` keeps what was used.
 ///
-/// With `per`, the limit protects routes of this API. It then fails open, and never covers the routes that manage limits or those that an
-/// operator needs during an incident. An API key that is restricted to certain limits cannot change `per`, `callers` or `routes`.
+/// With `per`, the limit protects routes of this API. It then fails open, and never covers the
+/// routes that manage limits or those that an operator needs during an incident. An API key that is
+/// restricted to certain limits cannot change `per`, `callers` or `routes`.
 #[utoipa::path(put, path = "/v1/limits/{name}", tag = "limits", request_body = LimitInput,
     params(
         ("name" = String, Path, description = "Name of the limit", pattern = "^[a-z0-9._-]{1,64}$"),
@@ -187,7 +193,8 @@ fn keep_omitted(body: &mut Value, current: &LimitView) {
     }
 }
 
-/// Validates the fields `rate` and `burst` of a request for a quota. `current_rate` may be sent back even if the burst changes.
+/// Validates the fields `rate` and `burst` of a request for a quota. `current_rate` may be sent
+/// back even if the burst changes.
 pub(super) fn sized_quota(
     name: &LimitName,
     quota: Quota,

@@ -6,8 +6,8 @@ use stanchion_web::extract::QueryParameters;
 use stanchion_web::problem::Problem;
 use utoipa::{IntoParams, ToSchema};
 
-/// Calendar of a quota, which allows each bucket key `burst` tokens in each period. It cannot be changed or removed. A response has it
-/// only if the request had it too, or had `details=true`.
+/// Calendar of a quota, which allows each bucket key `burst` tokens in each period. It cannot be
+/// changed or removed. A response has it only if the request had it too, or had `details=true`.
 #[derive(Deserialize, Serialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Quota)]

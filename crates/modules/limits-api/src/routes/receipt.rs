@@ -29,8 +29,9 @@ pub(crate) struct ReceiptInput {
 
 /// Return the tokens of a check
 ///
-/// Gives back the tokens that a check with `"receipt": true` has taken, within a minute of that check. Repeating the request changes
-/// nothing. If a quota has reset since the check, the request succeeds, but the new period gets no tokens.
+/// Gives back the tokens that a check with `"receipt": true` has taken, within a minute of that
+/// check. Repeating the request changes nothing. If a quota has reset since the check, the request
+/// succeeds, but the new period gets no tokens.
 #[utoipa::path(post, path = "/v1/limits/{name}/return", tag = "limits", request_body = ReceiptInput,
     params(("name" = String, Path, description = "Name of the limit", pattern = "^[a-z0-9._-]{1,64}$")),
     responses((status = 204, description = "Returned"), ReturnProblems))]

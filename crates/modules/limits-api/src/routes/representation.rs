@@ -104,7 +104,8 @@ pub(crate) struct LimitView {
     /// Whether the buckets are in the database, whichever store `limiter.backend` selects.
     durable: bool,
     fallback: FallbackView,
-    /// Number of servers for the fallback `share`. If it is missing, the registered servers are counted.
+    /// Number of servers for the fallback `share`. If it is missing, the registered servers are
+    /// counted.
     #[serde(skip_serializing_if = "Option::is_none")]
     servers: Option<u16>,
     /// Whether the limit only counts the requests that it would deny, and allows all.

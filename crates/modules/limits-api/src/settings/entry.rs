@@ -32,14 +32,15 @@ pub struct LimitEntry {
     /// Routes that the limit applies to, as in `GET /v1/products`. An empty list means all routes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub routes: Vec<String>,
-    /// Decision while the buckets are unreachable. The default is `share` for limits on routes and `deny` for others.
+    /// Decision while the buckets are unreachable. The default is `share` for limits on routes and
+    /// `deny` for others.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fallback: Option<FallbackWord>,
     /// Number of servers for the fallback `share`; `None` means the number of registered servers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub servers: Option<NonZeroU16>,
-    /// Whether all servers share the buckets. `None` means yes, except for fast limits on routes with buckets in the database,
-    /// because each request would cost a write there.
+    /// Whether all servers share the buckets. `None` means yes, except for fast limits on routes
+    /// with buckets in the database, because each request would cost a write there.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shared: Option<bool>,
     /// Whether the buckets are in the database, whichever store `limiter.backend` selects.
@@ -48,7 +49,8 @@ pub struct LimitEntry {
     /// Number of parts of each bucket, which a Redis Cluster distributes over its nodes.
     #[serde(default = "one")]
     pub parts: NonZeroU16,
-    /// Content of a bucket before its first use. The default is `full` for limits on anonymous reads and `auto` for others.
+    /// Content of a bucket before its first use. The default is `full` for limits on anonymous
+    /// reads and `auto` for others.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub initial: Option<InitialWord>,
     /// Whether the limit only counts its decisions and rejects no request.
@@ -102,7 +104,8 @@ pub enum InitialWord {
 }
 
 impl LimitEntry {
-    /// The default limit for callers without a credential. It allows normal browsing but not a flood of requests.
+    /// The default limit for callers without a credential. It allows normal browsing but not a
+    /// flood of requests.
     pub(super) fn anonymous() -> Self {
         Self {
             name: "anonymous".to_owned(),
@@ -136,8 +139,9 @@ impl LimitEntry {
         }
     }
 
-    /// Whether servers share the buckets of a limit on routes by default. The database takes only those of slow limits, and only if
-    /// they must `outlast_restarts`, because each request costs a write there.
+    /// Whether servers share the buckets of a limit on routes by default. The database takes only
+    /// those of slow limits, and only if they must `outlast_restarts`, because each request costs a
+    /// write there.
     pub(crate) fn is_shared_on_routes(
         limit: &Limit,
         backend: BackendWord,
@@ -147,7 +151,8 @@ impl LimitEntry {
         backend != BackendWord::Database || (is_slow && outlast_restarts)
     }
 
-    /// Whether the limit applies to anonymous reads, which unknown buckets must not turn into errors.
+    /// Whether the limit applies to anonymous reads, which unknown buckets must not turn into
+    /// errors.
     fn fails_open(&self) -> bool {
         let is_read = |route: &String| route.starts_with("GET ");
         matches!(self.per, Per::Client | Per::Route | Per::Global)

@@ -1,7 +1,9 @@
-//! Runs bulk changes and undos. The catalog plans their steps and keeps their positions, and this file applies them with the stock.
+//! Runs bulk changes and undos. The catalog plans their steps and keeps their positions, and this
+//! file applies them with the stock.
 //!
-//! Products that do not concern the stock share a transaction. If that fails, each of them is planned again and written alone, so one
-//! locked, invalid or damaged product cannot hold up the others. Only an outage of the whole database makes a run wait.
+//! Products that do not concern the stock share a transaction. If that fails, each of them is
+//! planned again and written alone, so one locked, invalid or damaged product cannot hold up the
+//! others. Only an outage of the whole database makes a run wait.
 
 pub(crate) mod preview;
 mod stock;
@@ -44,8 +46,9 @@ impl Products {
         self.shared.action_started.notify_one();
     }
 
-    /// Applies the next batch of each unfinished action, so that a long one does not delay a short one. Returns whether any of them has
-    /// made progress. They wait while the switch `read-only` is enabled.
+    /// Applies the next batch of each unfinished action, so that a long one does not delay a short
+    /// one. Returns whether any of them has made progress. They wait while the switch `read-only`
+    /// is enabled.
     ///
     /// # Errors
     /// If the actions cannot be read. The error of a single action is only logged.
@@ -98,7 +101,8 @@ impl Products {
         Ok(())
     }
 
-    /// Plans the first of these products, at least one. After a `refusal`, an undo hides what it would delete.
+    /// Plans the first of these products, at least one. After a `refusal`, an undo hides what it
+    /// would delete.
     async fn plan_batch(
         &self,
         task: &Task,
@@ -135,7 +139,8 @@ impl Products {
         Ok(plans)
     }
 
-    /// Writes a run's next products one by one. It skips the first that fails and stops there, so that the other runs get their turn.
+    /// Writes a run's next products one by one. It skips the first that fails and stops there, so
+    /// that the other runs get their turn.
     async fn isolate_failure(&self, run: &mut Run, ids: &[Uuid]) -> Result<(), ShopError> {
         for &id in ids {
             if let Some((mut planned, error)) = self.commit_alone(run, id).await? {
@@ -150,7 +155,8 @@ impl Products {
         Ok(())
     }
 
-    /// Undoes a product without deleting it or its variants, because that was `refused`. Returns whether this has worked.
+    /// Undoes a product without deleting it or its variants, because that was `refused`. Returns
+    /// whether this has worked.
     async fn commit_hidden(&self, run: &mut Run, refused: &Planned) -> Result<bool, ShopError> {
         let ids = [refused.product_id];
         match self
@@ -163,7 +169,8 @@ impl Products {
         }
     }
 
-    /// Writes one product. If that is impossible although the database works, it returns the plan with its error.
+    /// Writes one product. If that is impossible although the database works, it returns the plan
+    /// with its error.
     async fn commit_alone(
         &self,
         run: &mut Run,
@@ -190,8 +197,9 @@ impl Products {
         }
     }
 
-    /// Applies the steps of a run's next products and moves the run past them, all or nothing. The inner error can be a product's fault.
-    /// The outer one concerns the run itself, for example because another server has moved it.
+    /// Applies the steps of a run's next products and moves the run past them, all or nothing. The
+    /// inner error can be a product's fault. The outer one concerns the run itself, for example
+    /// because another server has moved it.
     async fn commit_steps(
         &self,
         run: &mut Run,
@@ -296,7 +304,8 @@ impl Products {
     }
 }
 
-/// Whether a product can share its transaction, because it locks no stock that buyers would wait for.
+/// Whether a product can share its transaction, because it locks no stock that buyers would wait
+/// for.
 fn can_share(planned: &Planned) -> bool {
     match &planned.step {
         _ if reverts_stock_or_images(planned) => false,
@@ -340,7 +349,8 @@ fn is_contention(error: &ShopError) -> bool {
     )
 }
 
-/// Whether any other product would fail too, so that the run must wait. A single product can be the cause of a statement timeout.
+/// Whether any other product would fail too, so that the run must wait. A single product can be the
+/// cause of a statement timeout.
 fn is_outage(error: &ShopError) -> bool {
     error
         .of_store()

@@ -15,7 +15,8 @@ use super::{Products, retried};
 /// Number of orders that a deletion reads at once.
 const ORDER_PAGE: u32 = 1_000;
 
-/// Permission to write off units: those of a deleted variant, or those that an earlier variant has left at a variant's new SKU.
+/// Permission to write off units: those of a deleted variant, or those that an earlier variant has
+/// left at a variant's new SKU.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WriteOff {
     /// The units are written off.
@@ -33,7 +34,8 @@ impl WriteOff {
         }
     }
 
-    /// Checks a row that the transaction has locked, so that no delivery can arrive between the check and the commit.
+    /// Checks a row that the transaction has locked, so that no delivery can arrive between the
+    /// check and the commit.
     pub(super) fn check(self, row: StockRow) -> Result<(), ShopError> {
         if self == Self::Forbidden && row.has_units() {
             return Err(ShopError::WriteOffForbidden(row.sku));
@@ -88,10 +90,11 @@ impl Products {
         Ok(product.variants)
     }
 
-    /// Checks that no order is waiting for the bundles and untracked variants among these. The stock refuses for all others.
+    /// Checks that no order is waiting for the bundles and untracked variants among these. The
+    /// stock refuses for all others.
     ///
-    /// Their stock rows do not count orders, so this reads all unshipped ones, without a lock. An order that is confirmed meanwhile can
-    /// still ship, because a line records its components.
+    /// Their stock rows do not count orders, so this reads all unshipped ones, without a lock. An
+    /// order that is confirmed meanwhile can still ship, because a line records its components.
     pub(super) async fn check_shipped(&self, deleted: &[Variant]) -> Result<(), ShopError> {
         let skus: HashSet<&str> = deleted
             .iter()

@@ -43,11 +43,13 @@ impl Products {
         self.shop.host().guard.require_default(&Switch::Imports)
     }
 
-    /// Returns an import, which runs when it is awaited. See [`Importer::import`](stanchion_importer::Importer::import).
+    /// Returns an import, which runs when it is awaited. See
+    /// [`Importer::import`](stanchion_importer::Importer::import).
     ///
     /// # Errors
-    /// If the switch `read-only` or `imports` refuses it. If `read-only` is enabled later, the input ends with an I/O error that contains
-    /// [`SwitchedOff`]; batches that were read before are still written.
+    /// If the switch `read-only` or `imports` refuses it. If `read-only` is enabled later, the
+    /// input ends with an I/O error that contains [`SwitchedOff`]; batches that were read before
+    /// are still written.
     pub fn import(
         &self,
         Import {
@@ -94,7 +96,8 @@ impl Products {
             if let Ok(report) = &mut outcome {
                 target.complete(report);
             }
-            // An import that an outage has stopped before its first commit must not empty the cache.
+            // An import that an outage has stopped before its first commit must not empty the
+            // cache.
             let is_void = outcome
                 .as_ref()
                 .is_err_and(|error| error.committed.lines == 0);
@@ -124,7 +127,8 @@ fn invalid(pointer: &str, message: String) -> CatalogError {
     FieldError::new(pointer, message).into()
 }
 
-/// Converts an error for the writer of the import, which continues after any but [`CatalogError::Store`].
+/// Converts an error for the writer of the import, which continues after any but
+/// [`CatalogError::Store`].
 pub(crate) fn to_catalog(error: impl Into<ShopError>) -> CatalogError {
     match error.into() {
         ShopError::Catalog(error) => error,

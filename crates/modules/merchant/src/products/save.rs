@@ -1,11 +1,13 @@
 //! Writes a product together with its effects on the stock, all or nothing.
 //!
-//! Most edits concern only the catalog. They read the product without a lock, and write it in a shared transaction if it is still the same.
-//! All others, and an edit that has lost that race, lock the product and plan their change again.
+//! Most edits concern only the catalog. They read the product without a lock, and write it in a
+//! shared transaction if it is still the same. All others, and an edit that has lost that race,
+//! lock the product and plan their change again.
 //!
-//! A bundle is recorded twice: as `components` of its variant, which clients edit, and in its stock row, which sales lock. An edit of a kit
-//! locks the kit and then its tent, whereas a new SKU for the tent locks the tent and then the kit. So changes of bundles and of SKUs first
-//! take one common lock. Sales and other edits never need it.
+//! A bundle is recorded twice: as `components` of its variant, which clients edit, and in its stock
+//! row, which sales lock. An edit of a kit locks the kit and then its tent, whereas a new SKU for
+//! the tent locks the tent and then the kit. So changes of bundles and of SKUs first take one
+//! common lock. Sales and other edits never need it.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -132,8 +134,8 @@ impl Products {
         Ok((product, written))
     }
 
-    /// Writes one product of an import, and applies `counts` to its SKUs. Returns `None` if the product has changed since it was read.
-    /// The caller applies the write to the cache.
+    /// Writes one product of an import, and applies `counts` to its SKUs. Returns `None` if the
+    /// product has changed since it was read. The caller applies the write to the cache.
     pub(crate) async fn store(
         &self,
         writes: Arc<[Write]>,
@@ -174,7 +176,8 @@ impl Products {
         Ok(writes[0].applied_to(None, stored.ok_or_else(stale)?.saved))
     }
 
-    /// Writes one product, and makes the stock follow. Returns `None` if the product has changed since it was read.
+    /// Writes one product, and makes the stock follow. Returns `None` if the product has changed
+    /// since it was read.
     pub(super) async fn write_in(
         &self,
         tx: &mut Tx,
@@ -196,7 +199,8 @@ impl Products {
         };
         let mut changed: Vec<_> = write.variants.iter().collect();
         changed.retain(|variant| variant.changes_components());
-        // An adjustment locks a variant and then its stock row, so the components are locked before any stock.
+        // An adjustment locks a variant and then its stock row, so the components are locked before
+        // any stock.
         let mut skus = Vec::new();
         for variant in &changed {
             skus.extend(variant.fields.components.iter().map(|part| &*part.sku));
@@ -208,7 +212,8 @@ impl Products {
         };
         self.check_keeps_limits(Some(tx), write).await?;
         let bundles = self.rename_components(tx, write).await?;
-        // A bundle must let go of a component before that can be removed, or become a bundle itself.
+        // A bundle must let go of a component before that can be removed, or become a bundle
+        // itself.
         changed.sort_by_key(|variant| !variant.fields.components.is_empty());
         if !write.removed.is_empty() {
             for before in changed.iter().filter_map(|variant| variant.before.as_ref()) {
@@ -232,8 +237,8 @@ impl Products {
         Ok(Some(Stored { saved, bundles }))
     }
 
-    /// Gives unshipped orders their units of the variants that are tracked from now on. Before the counts of the same transaction, this
-    /// would announce a shortage that never exists.
+    /// Gives unshipped orders their units of the variants that are tracked from now on. Before the
+    /// counts of the same transaction, this would announce a shortage that never exists.
     pub(super) async fn start_tracking(&self, tx: &mut Tx, write: &Write) -> Result<(), ShopError> {
         let tracked: Vec<_> = write
             .variants
@@ -263,7 +268,8 @@ impl Products {
         Ok(())
     }
 
-    /// Checks that the components of a variant are among the `known` SKUs, and writes them to its stock row.
+    /// Checks that the components of a variant are among the `known` SKUs, and writes them to its
+    /// stock row.
     async fn record_components(
         &self,
         tx: &mut Tx,
@@ -293,7 +299,8 @@ impl Products {
         Ok(())
     }
 
-    /// Gives the bundles of other products the new SKUs of their components, and returns the ids of these products.
+    /// Gives the bundles of other products the new SKUs of their components, and returns the ids of
+    /// these products.
     async fn rename_components(&self, tx: &mut Tx, write: &Write) -> Result<Vec<Uuid>, ShopError> {
         let catalog = self.shop.catalog();
         let mut new_skus = HashMap::new();

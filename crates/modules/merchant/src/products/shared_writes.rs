@@ -1,10 +1,11 @@
 //! Lets concurrent requests create and edit their products in one transaction.
 //!
-//! A batch takes two round trips and one commit, like a single product. It skips an edit whose product is locked or has changed, and that
-//! request then runs on its own.
+//! A batch takes two round trips and one commit, like a single product. It skips an edit whose
+//! product is locked or has changed, and that request then runs on its own.
 //!
-//! It expects the usual case, in which every new SKU, slug and idempotency key is free. If one is not, the batch is rolled back and each
-//! request runs on its own, where it gets its own result. A bad request thus costs the others one wasted attempt, but cannot make them fail.
+//! It expects the usual case, in which every new SKU, slug and idempotency key is free. If one is
+//! not, the batch is rolled back and each request runs on its own, where it gets its own result. A
+//! bad request thus costs the others one wasted attempt, but cannot make them fail.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,7 +28,8 @@ type Once = (IdempotencyKey, Respond);
 
 type Request = (Write, Option<Once>);
 
-/// The result of a write, with the response that was stored for its idempotency key; `None` if it was skipped.
+/// The result of a write, with the response that was stored for its idempotency key; `None` if it
+/// was skipped.
 type Outcome = Option<(Saved, Option<StoredResponse>)>;
 
 #[derive(Debug)]
@@ -50,8 +52,8 @@ impl SharedWrites {
         }))
     }
 
-    /// Stores a write in the next batch. It must not reach the stock. `None` means that nothing was written, and that the caller must try
-    /// it alone.
+    /// Stores a write in the next batch. It must not reach the stock. `None` means that nothing was
+    /// written, and that the caller must try it alone.
     pub(super) async fn write(
         &self,
         write: &Write,
@@ -63,7 +65,8 @@ impl SharedWrites {
     }
 }
 
-/// Returns nothing if all writes were skipped, or if a single request may have caused the failure. An error concerns all of them.
+/// Returns nothing if all writes were skipped, or if a single request may have caused the failure.
+/// An error concerns all of them.
 async fn write_all(
     host: &Host,
     catalog: &Catalog,

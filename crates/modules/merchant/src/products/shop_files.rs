@@ -1,7 +1,7 @@
 //! Admission of shop files by their memory.
 //!
-//! The size of a file says little about its memory: 16 MB of short rows need an index of several hundred MiB. A server therefore reads
-//! one file at a time. The others wait on disk.
+//! The size of a file says little about its memory: 16 MB of short rows need an index of several
+//! hundred MiB. A server therefore reads one file at a time. The others wait on disk.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};

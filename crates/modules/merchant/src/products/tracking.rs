@@ -10,7 +10,8 @@ use super::Products;
 const FACTS: &str = include_str!("tracking.sql");
 
 impl Products {
-    /// Looks up the facts for [`Write::check_keeps_limits`], and checks it. A preview has no transaction.
+    /// Looks up the facts for [`Write::check_keeps_limits`], and checks it. A preview has no
+    /// transaction.
     pub(super) async fn check_keeps_limits(
         &self,
         tx: Option<&mut Tx>,

@@ -1,7 +1,7 @@
 //! Saves translators' rows.
 //!
-//! Subjects of the same type share a transaction. If that fails, each is planned again and written alone, so one locked, deleted or
-//! damaged product does not hold up the others.
+//! Subjects of the same type share a transaction. If that fails, each is planned again and written
+//! alone, so one locked, deleted or damaged product does not hold up the others.
 
 use std::collections::BTreeMap;
 use std::{mem, slice};
@@ -22,7 +22,8 @@ use super::save::stale;
 
 /// Largest number of subjects in a transaction.
 const BATCH_SIZE: usize = 200;
-/// Size of the stored products, or of their new texts, after which a batch ends. On SQLite, checkout waits while it is written.
+/// Size of the stored products, or of their new texts, after which a batch ends. On SQLite,
+/// checkout waits while it is written.
 const BATCH_BYTES: usize = 256 << 10;
 /// Largest number of rejections that a report explains.
 const MAX_REJECTIONS: usize = 1_000;
@@ -43,7 +44,8 @@ pub(crate) struct TranslationReport {
     /// The action to undo; `null` if no product or category has changed. Labels have no undo.
     #[schema(required)]
     action_id: Option<Uuid>,
-    /// For JSON: the `version` with which you can save each item again; `null` if it was rejected or empty.
+    /// For JSON: the `version` with which you can save each item again; `null` if it was rejected
+    /// or empty.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     versions: Option<Vec<Option<String>>>,
@@ -101,7 +103,8 @@ pub(crate) enum Upload {
 type Group = (Subject, Vec<Entry>);
 
 impl Products {
-    /// Saves translations as one action. After an error, earlier batches stay saved, and the upload can be repeated.
+    /// Saves translations as one action. After an error, earlier batches stay saved, and the upload
+    /// can be repeated.
     pub(crate) async fn save_translations(
         &self,
         upload: Upload,

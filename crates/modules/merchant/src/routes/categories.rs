@@ -39,7 +39,8 @@ impl ToSchema for CategoryPatch {
 
 /// Create or update a category
 ///
-/// Send `null` to reset a field. A new category `Men/Tops` gets the parent `Men`, which is created if it is missing.
+/// Send `null` to reset a field. A new category `Men/Tops` gets the parent `Men`, which is created
+/// if it is missing.
 #[utoipa::path(put, path = "/v1/categories/{key}", tag = "catalog", params(CategoryKey, CategoryQuery),
     request_body(content = CategoryPatch, description = "The category"),
     responses(
@@ -67,8 +68,8 @@ pub(crate) async fn put_category(
 
 /// Update some fields of a category
 ///
-/// The body is a JSON Merge Patch (RFC 7396), except that `rule` is replaced as a whole. A new `parent` moves the category with its
-/// descendants, and changes no product.
+/// The body is a JSON Merge Patch (RFC 7396), except that `rule` is replaced as a whole. A new
+/// `parent` moves the category with its descendants, and changes no product.
 #[utoipa::path(patch, path = "/v1/categories/{key}", tag = "catalog", params(CategoryKey, CategoryQuery),
     request_body(content((CategoryPatch = "application/merge-patch+json"), (CategoryPatch = "application/json")),
         description = "Fields to change"),

@@ -68,8 +68,8 @@ pub(crate) struct LocaleList {
 pub(crate) struct LocaleInput {
     /// Who gets its texts. A new locale is a `draft` by default, and at most 16 can be `public`.
     status: Option<LocaleStatus>,
-    /// The labels to change, by the name of their option or attribute in any case. `null` removes all labels of a name. A locale can have
-    /// 20,000 labels with 4 MiB in all.
+    /// The labels to change, by the name of their option or attribute in any case. `null` removes
+    /// all labels of a name. A locale can have 20,000 labels with 4 MiB in all.
     #[serde(default)]
     #[schema(value_type = BTreeMap<String, LabelGroupChange>)]
     labels: Map<String, Value>,
@@ -89,7 +89,8 @@ pub(crate) struct LocaleInput {
 )]
 pub(crate) struct LabelGroupChange(Option<LabelGroupInput>);
 
-/// Changes the translations of one option or attribute. Each has 1 to 1,000 characters, and `null` removes it.
+/// Changes the translations of one option or attribute. Each has 1 to 1,000 characters, and `null`
+/// removes it.
 #[derive(ToSchema)]
 #[serde(deny_unknown_fields)]
 #[expect(
@@ -173,7 +174,8 @@ pub(crate) async fn list_locales(
 
 /// Get a locale with its labels
 ///
-/// This needs `catalog:write`, because labels can name goods that are not public yet. Pages and search results carry the labels that they use.
+/// This needs `catalog:write`, because labels can name goods that are not public yet. Pages and
+/// search results carry the labels that they use.
 #[utoipa::path(get, path = "/v1/locales/{tag}", tag = "catalog", params(LocaleTag),
     responses(
         (status = 200, description = "The locale", body = LocaleView,
@@ -190,8 +192,8 @@ pub(crate) async fn get_locale(
 
 /// Create or update a locale
 ///
-/// Changing a locale requires `If-Match`, and cannot be undone. It sends `locale.updated`, and changes no product's version. A locale
-/// cannot be deleted; make it a `draft` instead.
+/// Changing a locale requires `If-Match`, and cannot be undone. It sends `locale.updated`, and
+/// changes no product's version. A locale cannot be deleted; make it a `draft` instead.
 #[utoipa::path(put, path = "/v1/locales/{tag}", tag = "catalog", params(LocaleTag, OptionalIfMatch), request_body = LocaleInput,
     responses(
         (status = 200, description = "Updated locale", body = LocaleView,

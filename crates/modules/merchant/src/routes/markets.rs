@@ -25,7 +25,8 @@ use utoipa::{IntoParams, ToSchema};
 use crate::Merchant;
 use crate::problems::{MarketProblems, PutMarketProblems};
 
-/// A country or a group of customers with its own prices. Callers without `catalog:write` get only `key`, `currency` and `decimals`.
+/// A country or a group of customers with its own prices. Callers without `catalog:write` get only
+/// `key`, `currency` and `decimals`.
 #[derive(Default, Serialize, ToSchema)]
 #[schema(as = Market)]
 pub(crate) struct MarketView {
@@ -104,8 +105,8 @@ pub(crate) struct MarketInput {
     /// Who can see its prices. A new market is a `draft` by default.
     #[schema(nullable = false)]
     status: Option<MarketStatus>,
-    /// The value of one unit of the shop's currency in this one: above 0 and at most 10^7, with up to 12 decimal places. Without a rate,
-    /// only variants that have their own price are for sale.
+    /// The value of one unit of the shop's currency in this one: above 0 and at most 10^7, with up
+    /// to 12 decimal places. Without a rate, only variants that have their own price are for sale.
     #[schema(pattern = r"^[0-9]{1,8}(\.[0-9]{1,12})?$", example = "0.94")]
     rate: Option<String>,
     /// How converted prices end.
@@ -146,7 +147,8 @@ impl<S: Send + Sync> FromRequestParts<S> for MarketKey {
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct PutQuery {
-    /// Confirms that the rate of a private or public market is removed, or changes by more than 20 %
+    /// Confirms that the rate of a private or public market is removed, or changes by more than
+    /// 20 %
     #[serde(default)]
     force: bool,
 }
@@ -155,8 +157,9 @@ impl QueryParameters for PutQuery {}
 
 /// List markets
 ///
-/// Everyone gets the public markets. Private ones need `markets:read`, and drafts `catalog:write`. Editors always get the current list.
-/// For other callers it is cached like a product page, and so stays available during a database outage.
+/// Everyone gets the public markets. Private ones need `markets:read`, and drafts `catalog:write`.
+/// Editors always get the current list. For other callers it is cached like a product page, and so
+/// stays available during a database outage.
 #[utoipa::path(get, path = "/v1/markets", tag = "catalog",
     responses((status = 200, description = "The markets", body = MarketList)))]
 pub(crate) async fn list_markets(
@@ -208,8 +211,8 @@ pub(crate) async fn get_market(
 
 /// Create or update a market
 ///
-/// Changing a market requires `If-Match`, and cannot be undone. It sends `market.updated`, and changes no product's version. A market
-/// cannot be deleted; make it a `draft` instead.
+/// Changing a market requires `If-Match`, and cannot be undone. It sends `market.updated`, and
+/// changes no product's version. A market cannot be deleted; make it a `draft` instead.
 #[utoipa::path(put, path = "/v1/markets/{key}", tag = "catalog", params(MarketKey, PutQuery, OptionalIfMatch), request_body = MarketInput,
     responses(
         (status = 200, description = "Updated market", body = MarketView,

@@ -1,4 +1,5 @@
-//! The responses that clients send back, each with the markers by which it is recognized. `docs/compatibility.md` promises these markers.
+//! The responses that clients send back, each with the markers by which it is recognized.
+//! `docs/compatibility.md` promises these markers.
 
 use std::sync::LazyLock;
 
@@ -18,7 +19,8 @@ const VARIANT_MARKERS: &[&str] = &["id", "product_id"];
 pub(crate) static PRODUCT: LazyLock<ResponseShape> = LazyLock::new(|| {
     ResponseShape::new::<ProductPage, ProductPatch>(&["id", "version", "created_at", "updated_at"])
         .with_part("variants", VARIANT_MARKERS)
-        // An attempt to set `price`, or to save the `variant` of an item of a list, must fail instead of having no effect.
+        // An attempt to set `price`, or to save the `variant` of an item of a list, must fail
+        // instead of having no effect.
         .keeping(&["price", "variant"])
 });
 

@@ -18,13 +18,16 @@ use crate::problems::PutShopProblems;
 #[derive(Serialize, ToSchema)]
 #[schema(as = Shop)]
 pub(crate) struct ShopDocument {
-    /// ISO 4217 code of the shop's own currency; `null` until it is set here or by the first product.
+    /// ISO 4217 code of the shop's own currency; `null` until it is set here or by the first
+    /// product.
     #[schema(required = true, example = "EUR")]
     currency: Option<String>,
-    /// Number of decimal places of that currency by ISO 4217, for converting an amount that a user has typed to minor units.
+    /// Number of decimal places of that currency by ISO 4217, for converting an amount that a user
+    /// has typed to minor units.
     #[schema(required = true, maximum = 3, example = 2)]
     decimals: Option<u32>,
-    /// Address of a product's page in the storefront, with `{slug}` in place of its slug; omitted unless `catalog.product_url` is set.
+    /// Address of a product's page in the storefront, with `{slug}` in place of its slug; omitted
+    /// unless `catalog.product_url` is set.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false, example = "https://shop.example/products/{slug}")]
     product_url: Option<String>,
@@ -72,7 +75,8 @@ pub(crate) async fn get_shop(
 
 /// Set the shop's currency
 ///
-/// Prices and the markets' rates depend on this currency, so it cannot change while a product or a market exists.
+/// Prices and the markets' rates depend on this currency, so it cannot change while a product or a
+/// market exists.
 #[utoipa::path(put, path = "/v1/shop", tag = "catalog", request_body = ShopInput,
     responses((status = 200, description = "The shop", body = ShopDocument), PutShopProblems))]
 pub(crate) async fn put_shop(

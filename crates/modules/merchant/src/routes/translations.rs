@@ -85,11 +85,13 @@ impl QueryParameters for TranslationsQuery {}
 pub(crate) struct TranslationPage {
     /// The texts of categories, then those of products, and then labels.
     items: Vec<TranslationRow>,
-    /// With `count=true`, the matching texts in this part of the catalog. Add up the counts of all pages.
+    /// With `count=true`, the matching texts in this part of the catalog. Add up the counts of all
+    /// pages.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     counts: Option<TranslationCounts>,
-    /// Value of `cursor` for the next page; `null` on the last page. Even an empty page can have a successor.
+    /// Value of `cursor` for the next page; `null` on the last page. Even an empty page can have a
+    /// successor.
     next_cursor: Option<String>,
 }
 
@@ -103,11 +105,11 @@ pub(crate) struct TranslationsInput {
 
 /// List the texts to translate
 ///
-/// Each row has an original text and its translation in one locale. Archived products are left out. A request reads at most 5,000
-/// products, so follow `next_cursor` even if a page is empty.
+/// Each row has an original text and its translation in one locale. Archived products are left out.
+/// A request reads at most 5,000 products, so follow `next_cursor` even if a page is empty.
 ///
-/// With `format=csv`, the response is a file with all rows and an empty column `translation`. If the database fails during the download,
-/// the connection is closed.
+/// With `format=csv`, the response is a file with all rows and an empty column `translation`. If
+/// the database fails during the download, the connection is closed.
 #[utoipa::path(get, path = "/v1/translations", tag = "catalog", params(TranslationsQuery),
     responses(
         (status = 200, description = "Page of results, or CSV", content((TranslationPage = "application/json"), (JsonLines = "text/csv"))),
@@ -156,7 +158,8 @@ async fn read_page(
     })
 }
 
-/// Reads the first page before it responds, so that an unknown locale or an outage gets a problem instead of an empty file.
+/// Reads the first page before it responds, so that an unknown locale or an outage gets a problem
+/// instead of an empty file.
 async fn download(merchant: Arc<Merchant>, filter: RowFilter) -> Result<Response, CatalogError> {
     let first = read_page(&merchant, &filter, None, u32::MAX).await?;
     let start = [
@@ -182,11 +185,12 @@ async fn download(merchant: Arc<Merchant>, filter: RowFilter) -> Result<Response
 
 /// Save translations
 ///
-/// Send rows from `GET /v1/translations` with a filled `translation`, as JSON or as up to 256 MiB of CSV. Each row is saved or rejected on
-/// its own, so check `rejected` in the response. A damaged file is refused as a whole.
+/// Send rows from `GET /v1/translations` with a filled `translation`, as JSON or as up to 256 MiB
+/// of CSV. Each row is saved or rejected on its own, so check `rejected` in the response. A damaged
+/// file is refused as a whole.
 ///
-/// A row is rejected if someone has changed its translation since it was listed. If the original has changed, the row is saved, but
-/// remains outdated. Repeating a request is harmless.
+/// A row is rejected if someone has changed its translation since it was listed. If the original
+/// has changed, the row is saved, but remains outdated. Repeating a request is harmless.
 #[utoipa::path(post, path = "/v1/translations", tag = "catalog",
     request_body(
         content((TranslationsInput = "application/json"), (JsonLines = "text/csv"), (JsonLines = "application/octet-stream")),

@@ -1,4 +1,5 @@
-//! Tests of the use cases of `merchant`, `inventory` and `images` together, on an SQLite database unless a module says otherwise.
+//! Tests of the use cases of `merchant`, `inventory` and `images` together, on an SQLite database
+//! unless a module says otherwise.
 #![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
 mod idempotency;

@@ -164,7 +164,8 @@ pub(crate) async fn create(
     Ok(write.applied_to(None, saved.remove(0).unwrap()))
 }
 
-/// The default settings, except that uploads are not decoded, because the test binary cannot be started as the sandbox.
+/// The default settings, except that uploads are not decoded, because the test binary cannot be
+/// started as the sandbox.
 pub(crate) fn image_settings() -> ImageSettings {
     let section = MediaSection {
         decode_uploads: false,

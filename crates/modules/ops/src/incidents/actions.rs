@@ -1,8 +1,9 @@
 //! Automatic mitigations.
 //!
-//! A server acquires a lease for the lifetime of its mitigation, and again for each renewal. All automatic mitigations have the same
-//! name, so that at most one is in effect. Its credential contains the fence of the lease, so that a previous holder can neither end nor
-//! renew the mitigation of its successor.
+//! A server acquires a lease for the lifetime of its mitigation, and again for each renewal. All
+//! automatic mitigations have the same name, so that at most one is in effect. Its credential
+//! contains the fence of the lease, so that a previous holder can neither end nor renew the
+//! mitigation of its successor.
 
 use std::error::Error;
 use std::sync::Mutex;
@@ -18,8 +19,8 @@ use stanchion_store::Store;
 use super::{TIMEOUT, in_time, lock};
 
 const NAME: &str = ActiveMitigation::AUTOMATIC;
-/// A limit is idle if it rejects at most this share of its rate. A flood of twice the usual traffic exceeds its limit by a third, while
-/// the bursts of the usual traffic stay below this share.
+/// A limit is idle if it rejects at most this share of its rate. A flood of twice the usual traffic
+/// exceeds its limit by a third, while the bursts of the usual traffic stay below this share.
 const IDLE_SHARE: f64 = 0.25;
 
 #[derive(Debug)]

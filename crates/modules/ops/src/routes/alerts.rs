@@ -32,7 +32,8 @@ pub(crate) struct AlertNotification {
 pub(crate) struct AlertInput {
     /// `firing` or `resolved`. Only firing alerts are investigated.
     status: String,
-    /// Labels. The service is taken from `service_name`, `service` or `job`, and defaults to this server's service.
+    /// Labels. The service is taken from `service_name`, `service` or `job`, and defaults to this
+    /// server's service.
     labels: BTreeMap<String, String>,
     /// Time at which the alert began to fire.
     #[serde(rename = "startsAt")]
@@ -62,8 +63,8 @@ pub(crate) struct AlertResult {
 
 /// Investigate alerts
 ///
-/// This is a webhook for Alertmanager. For each firing alert, the server investigates the alert's service in the telemetry that it holds. A
-/// repeated notification does not open a second incident.
+/// This is a webhook for Alertmanager. For each firing alert, the server investigates the alert's
+/// service in the telemetry that it holds. A repeated notification does not open a second incident.
 #[utoipa::path(post, path = "/v1/alerts", tag = "incidents", request_body = AlertNotification,
     responses((status = 200, description = "The result for each service", body = AlertResults), ContentProblems))]
 pub(crate) async fn investigate_alerts(

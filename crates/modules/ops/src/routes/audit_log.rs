@@ -24,7 +24,8 @@ pub(crate) struct AuditEntry {
     /// What has happened. Later releases can add actions.
     #[schema(example = "key.created")]
     action: String,
-    /// Who has done it: `person:ID`, `key:ID`, `token:SUBJECT`, `command-line`, `investigator` or `server`.
+    /// Who has done it: `person:ID`, `key:ID`, `token:SUBJECT`, `command-line`, `investigator` or
+    /// `server`.
     actor: String,
     /// The actor's name at that time.
     actor_name: Option<String>,
@@ -56,7 +57,8 @@ impl From<StoredEntry> for AuditEntry {
 }
 
 impl AuditEntry {
-    /// Keeps only who has changed some market, and when. A hidden market's key can name a dealer, and its rate is their discount.
+    /// Keeps only who has changed some market, and when. A hidden market's key can name a dealer,
+    /// and its rate is their discount.
     fn hide_market(&mut self) {
         if is_market(self.target.as_deref()) {
             self.target = None;
@@ -123,10 +125,12 @@ impl QueryParameters for AuditQuery {}
 
 /// List the audit log
 ///
-/// To copy the log to another system, poll with `sort=oldest`, and pass the `id` of the last entry that you have stored as `cursor`. You
-/// then get each entry exactly once. The cursor never expires, and also works after a restore.
+/// To copy the log to another system, poll with `sort=oldest`, and pass the `id` of the last entry
+/// that you have stored as `cursor`. You then get each entry exactly once. The cursor never
+/// expires, and also works after a restore.
 ///
-/// Without `catalog:write`, the entries about markets have no target and no details, and a market as `target` gets 403.
+/// Without `catalog:write`, the entries about markets have no target and no details, and a market
+/// as `target` gets 403.
 #[utoipa::path(get, path = "/v1/audit-log", tag = "people",
     params(AuditQuery),
     responses((status = 200, description = "Page of results", body = AuditEntryPage)))]

@@ -11,7 +11,8 @@ use stanchion_web::problem::{Problem, ProblemKind};
 use stanchion_web::static_file::StaticFile;
 use utoipa_swagger_ui::{Config, serve};
 
-/// Swagger UI loads its scripts from this server. It sets inline styles and uses data URLs for icons.
+/// Swagger UI loads its scripts from this server. It sets inline styles and uses data URLs for
+/// icons.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; \
      img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 

@@ -22,8 +22,9 @@ pub(crate) struct DrillInput {
 
 /// Inject a fault into a demo server
 ///
-/// The server sends normal traffic to itself for 12 minutes. The fault starts once this traffic has run without a fault for 40 seconds, and
-/// ends after five minutes. A second request replaces the fault and extends the traffic without a gap.
+/// The server sends normal traffic to itself for 12 minutes. The fault starts once this traffic has
+/// run without a fault for 40 seconds, and ends after five minutes. A second request replaces the
+/// fault and extends the traffic without a gap.
 #[utoipa::path(put, path = "/v1/drill", tag = "incidents", request_body = DrillInput,
     responses(
         (status = 204, description = "The drill has started"),

@@ -25,7 +25,8 @@ pub(crate) struct IncidentPage {
     items: Vec<IncidentSummary>,
     /// `cursor` for the next page; `null` on the last page.
     next_cursor: Option<Uuid>,
-    /// `false` if the database is unavailable. The page then contains only recent incidents of this server.
+    /// `false` if the database is unavailable. The page then contains only recent incidents of this
+    /// server.
     complete: bool,
     /// Three burn rates for each service whose telemetry this server has. Its own service is first.
     burn_rates: Vec<BurnRate>,

@@ -33,7 +33,8 @@ pub(crate) struct OidcStartInput {
 /// A sign-in that continues at the identity provider.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct OidcStart {
-    /// The provider's page. It sends the browser on to `oidc.redirect_uri`, with `code` and `state` in the query.
+    /// The provider's page. It sends the browser on to `oidc.redirect_uri`, with `code` and `state`
+    /// in the query.
     url: String,
 }
 
@@ -45,7 +46,8 @@ pub(crate) struct OidcSessionInput {
     code: String,
     /// The query parameter `state`.
     state: String,
-    /// Token of an invitation or a reset link, which links its person to the account. The two must have the same email address.
+    /// Token of an invitation or a reset link, which links its person to the account. The two must
+    /// have the same email address.
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false)]
     token: Option<String>,
@@ -63,7 +65,8 @@ pub(crate) struct OidcLinkInput {
 
 /// Begin a sign-in at the identity provider
 ///
-/// The response sets a cookie, with which only this browser can finish the sign-in, within 15 minutes. Without a provider, it is 404.
+/// The response sets a cookie, with which only this browser can finish the sign-in, within 15
+/// minutes. Without a provider, it is 404.
 #[utoipa::path(post, path = "/v1/oidc/start", tag = "people", request_body = OidcStartInput, responses(
     (status = 200, description = "Where to continue", body = OidcStart),
     ContentProblems,
@@ -90,8 +93,9 @@ pub(crate) async fn start_oidc_sign_in(
 
 /// Sign in with the identity provider's response
 ///
-/// A response that is invalid, used or meant for another browser gets 403, and so does an account that is neither linked to a person nor
-/// in one of `oidc.groups`. The session of a group's member ends after one hour, and cannot be extended.
+/// A response that is invalid, used or meant for another browser gets 403, and so does an account
+/// that is neither linked to a person nor in one of `oidc.groups`. The session of a group's member
+/// ends after one hour, and cannot be extended.
 #[utoipa::path(post, path = "/v1/oidc/session", tag = "people", request_body = OidcSessionInput, responses(
     (status = 201, description = "The session", body = SessionView),
     ContentProblems,
@@ -127,8 +131,9 @@ pub(crate) async fn create_oidc_session(
 
 /// Link your account at the identity provider
 ///
-/// You must have signed in within the last ten minutes. Your password keeps working. You get 403 if you have already linked an account,
-/// or if the provider does not confirm that this one has your email address.
+/// You must have signed in within the last ten minutes. Your password keeps working. You get 403 if
+/// you have already linked an account, or if the provider does not confirm that this one has your
+/// email address.
 #[utoipa::path(post, path = "/v1/oidc/link", tag = "people", request_body = OidcLinkInput, responses(
     (status = 200, description = "The person", body = PersonView),
     ContentProblems,

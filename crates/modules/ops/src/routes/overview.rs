@@ -12,8 +12,8 @@ use crate::Ops;
 /// Recent activity and dependencies of one server.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Overview {
-    /// The last five minutes in steps of four seconds, oldest first. With `incident.forward_to`, the receiving server has the
-    /// activity of all servers, and the others have no points.
+    /// The last five minutes in steps of four seconds, oldest first. With `incident.forward_to`,
+    /// the receiving server has the activity of all servers, and the others have no points.
     points: Vec<Activity>,
     /// Services that this server uses, by name.
     dependencies: Vec<DependencyState>,
@@ -33,7 +33,8 @@ struct DependencyState {
 
 /// Get this server's recent activity
 ///
-/// This endpoint works while the database is unavailable. Operator requests, probes, long polls and bulk transfers are not counted.
+/// This endpoint works while the database is unavailable. Operator requests, probes, long polls and
+/// bulk transfers are not counted.
 #[utoipa::path(get, path = "/v1/overview", tag = "incidents",
     responses((status = 200, description = "State of this server", body = Overview)))]
 pub(crate) async fn get_overview(State(ops): State<Arc<Ops>>) -> Json<Overview> {

@@ -69,12 +69,12 @@ pub(crate) async fn get_person(
 
 /// Invite a person
 ///
-/// The server sends no mail, so pass the link on yourself. It works once, within 24 hours. If it has expired unused, invite the person
-/// again: they keep their id, and get the new name and role.
+/// The server sends no mail, so pass the link on yourself. It works once, within 24 hours. If it
+/// has expired unused, invite the person again: they keep their id, and get the new name and role.
 ///
-/// To invite or change a person, you need every scope of their role. An account does not expire, so tokens cannot manage people, and
-/// neither can API keys that expire or are restricted to certain queues or limits. A person must have signed in within the last ten
-/// minutes.
+/// To invite or change a person, you need every scope of their role. An account does not expire, so
+/// tokens cannot manage people, and neither can API keys that expire or are restricted to certain
+/// queues or limits. A person must have signed in within the last ten minutes.
 #[utoipa::path(post, path = "/v1/people", tag = "people", request_body = PersonInput,
     responses((status = 201, description = "The invitation", body = LinkView), ContentProblems, GrantProblems))]
 pub(crate) async fn invite_person(
@@ -95,8 +95,9 @@ pub(crate) async fn invite_person(
 
 /// Change a person's name or role
 ///
-/// A new role signs the person out on all servers within a second. It also ends their unused link, and those that they created for others.
-/// Their API keys can no longer manage people or keys. A role that comes from a group cannot be changed here, and gets 403.
+/// A new role signs the person out on all servers within a second. It also ends their unused link,
+/// and those that they created for others. Their API keys can no longer manage people or keys. A
+/// role that comes from a group cannot be changed here, and gets 403.
 #[utoipa::path(patch, path = "/v1/people/{id}", tag = "people",
     request_body(content((PersonPatch = "application/merge-patch+json"), (PersonPatch = "application/json"))),
     params(("id" = Uuid, Path, description = "Id of the person")),
@@ -119,8 +120,9 @@ pub(crate) async fn update_person(
 
 /// Remove a person
 ///
-/// All servers reject their sessions within a second, and their links stop working. The API keys, people, schedules and webhooks that they
-/// set up keep working, and the response lists them. Those API keys can no longer manage people or keys.
+/// All servers reject their sessions within a second, and their links stop working. The API keys,
+/// people, schedules and webhooks that they set up keep working, and the response lists them. Those
+/// API keys can no longer manage people or keys.
 #[utoipa::path(delete, path = "/v1/people/{id}", tag = "people",
     params(("id" = Uuid, Path, description = "Id of the person")),
     responses((status = 200, description = "The removed person", body = PersonDetails), PersonProblems))]
@@ -139,10 +141,12 @@ pub(crate) async fn delete_person(
 
 /// Reset a password
 ///
-/// This ends the person's password, sessions and previous link at once. The new link works once, within 24 hours. Only
-/// `stanchion people reset-password` can reset the last owner's password. The person's API keys can no longer manage people or keys.
+/// This ends the person's password, sessions and previous link at once. The new link works once,
+/// within 24 hours. Only `stanchion people reset-password` can reset the last owner's password. The
+/// person's API keys can no longer manage people or keys.
 ///
-/// It also unlinks their account at the identity provider, unless their role comes from a group. The new link can link it again.
+/// It also unlinks their account at the identity provider, unless their role comes from a group.
+/// The new link can link it again.
 #[utoipa::path(post, path = "/v1/people/{id}/password-link", tag = "people",
     params(("id" = Uuid, Path, description = "Id of the person")),
     responses((status = 201, description = "The link", body = LinkView), PersonProblems))]

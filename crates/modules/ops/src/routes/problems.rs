@@ -9,7 +9,8 @@ const HANDBOOK: &str = include_str!("../../../../../docs/problems.md");
 const STYLE: &str = include_str!("problems.css");
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'";
 
-/// Returns the section of the handbook that explains a problem: as HTML for browsers, and as Markdown for other clients.
+/// Returns the section of the handbook that explains a problem: as HTML for browsers, and as
+/// Markdown for other clients.
 pub(crate) async fn page(
     Path(name): Path<String>,
     headers: HeaderMap,
@@ -30,7 +31,8 @@ pub(crate) async fn page(
     Ok((headers, body))
 }
 
-/// Renders a section as a page. Links become text, because the server does not have the other chapters.
+/// Renders a section as a page. Links become text, because the server does not have the other
+/// chapters.
 fn html(section: &str) -> String {
     let title = section
         .lines()

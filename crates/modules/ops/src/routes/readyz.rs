@@ -7,9 +7,10 @@ use crate::Ops;
 
 /// Check that the server can handle requests
 ///
-/// The server is ready if the database responds, the schema is up to date, no damage has been found in the database, and the server is not
-/// shutting down. A server that is still building its search index waits for it only while another server has an index. During a database
-/// outage, the server stays ready as long as it can return cached products.
+/// The server is ready if the database responds, the schema is up to date, no damage has been found
+/// in the database, and the server is not shutting down. A server that is still building its search
+/// index waits for it only while another server has an index. During a database outage, the server
+/// stays ready as long as it can return cached products.
 #[utoipa::path(get, path = "/readyz", tag = "service", responses(
     (status = 200, description = "The server is ready", body = String, content_type = "text/plain"),
     (status = 503, description = "The server is not ready (`unavailable`)", body = stanchion_web::problem::ProblemSchema,

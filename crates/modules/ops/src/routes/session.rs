@@ -29,8 +29,8 @@ pub(crate) struct SessionInput {
     email: String,
     /// Current password.
     password: String,
-    /// Changes the password, and ends the person's other sessions. It unlinks their account at the identity provider, and their API
-    /// keys can no longer manage people or keys.
+    /// Changes the password, and ends the person's other sessions. It unlinks their account at the
+    /// identity provider, and their API keys can no longer manage people or keys.
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false, min_length = 15, max_length = 128)]
     new_password: Option<String>,
@@ -110,9 +110,10 @@ pub(crate) async fn get_sign_in_methods(State(ops): State<Arc<Ops>>) -> Json<Sig
 
 /// Sign in
 ///
-/// This is how the console signs a person in; programs use API keys instead. The session ends after two hours unless it is extended.
-/// It replaces the session in the request's cookie, which ends. Wrong passwords are rate limited, and pages of other origins get 403.
-/// So does every attempt if `auth.passwords` is false.
+/// This is how the console signs a person in; programs use API keys instead. The session ends after
+/// two hours unless it is extended. It replaces the session in the request's cookie, which ends.
+/// Wrong passwords are rate limited, and pages of other origins get 403. So does every attempt if
+/// `auth.passwords` is false.
 #[utoipa::path(post, path = "/v1/session", tag = "people", request_body = SessionInput, responses(
     (status = 201, description = "The session", body = SessionView),
     ContentProblems,
@@ -171,8 +172,8 @@ pub(crate) async fn set_password(
 
 /// Sign in with a link
 ///
-/// This uses up a link from `stanchion people sign-in-link`, and needs neither a password nor the identity provider. Any other link
-/// gets 404.
+/// This uses up a link from `stanchion people sign-in-link`, and needs neither a password nor the
+/// identity provider. Any other link gets 404.
 #[utoipa::path(post, path = "/v1/session/link", tag = "people", request_body = PasswordLinkInput, responses(
     (status = 201, description = "The session", body = SessionView),
     ContentProblems,
@@ -196,8 +197,9 @@ pub(crate) async fn use_sign_in_link(
 
 /// Create the first owner
 ///
-/// This needs the link that `stanchion serve` prints to a terminal while the database has no people and no API keys, and starts a session.
-/// Only the process that has printed the link accepts it. Once there is a person or an API key, every link gets 404.
+/// This needs the link that `stanchion serve` prints to a terminal while the database has no people
+/// and no API keys, and starts a session. Only the process that has printed the link accepts it.
+/// Once there is a person or an API key, every link gets 404.
 #[utoipa::path(post, path = "/v1/first-owner", tag = "people", request_body = FirstOwnerInput, responses(
     (status = 201, description = "The session", body = SessionView),
     ContentProblems,
@@ -246,7 +248,8 @@ pub(crate) async fn check_first_owner_link(
 
 /// Look up a link's account
 ///
-/// The link stays valid. One that is unknown, used or expired gets 404. The token is in the body, because URLs end up in logs.
+/// The link stays valid. One that is unknown, used or expired gets 404. The token is in the body,
+/// because URLs end up in logs.
 #[utoipa::path(post, path = "/v1/password/lookup", tag = "people", request_body = PasswordLinkInput, responses(
     (status = 200, description = "The account", body = PasswordLinkAccount),
     ContentProblems,
@@ -268,8 +271,9 @@ pub(crate) async fn look_up_password_link(
 
 /// Extend your session
 ///
-/// The session then ends in two hours, but at most twelve hours after it began. Other requests do not extend it, because a screen that
-/// refreshes itself does not prove that someone is there. The session of a person whose role comes from a group is never extended.
+/// The session then ends in two hours, but at most twelve hours after it began. Other requests do
+/// not extend it, because a screen that refreshes itself does not prove that someone is there. The
+/// session of a person whose role comes from a group is never extended.
 #[utoipa::path(post, path = "/v1/session/extend", tag = "people",
     responses((status = 204, description = "Extended"), NotFoundProblems))]
 pub(crate) async fn extend_session(
@@ -314,7 +318,8 @@ pub(super) fn session_of(caller: &Caller) -> Result<Uuid, Problem> {
         .ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND).detail(detail))
 }
 
-/// `server.cors_origins` may allow every page to call the API, but none may have its visitors guess passwords.
+/// `server.cors_origins` may allow every page to call the API, but none may have its visitors guess
+/// passwords.
 pub(super) fn require_same_origin(headers: &HeaderMap) -> Result<(), Problem> {
     if is_cross_origin(headers) {
         let detail = "only this server's own pages can sign in";

@@ -47,8 +47,9 @@ pub(crate) struct SwitchInput {
 
 /// List the switches
 ///
-/// Each job queue has a switch named `queue.NAME`. The list includes the switches for the image queues, sources and webhooks, and
-/// every switch that has been set. This endpoint works while the database is unavailable.
+/// Each job queue has a switch named `queue.NAME`. The list includes the switches for the image
+/// queues, sources and webhooks, and every switch that has been set. This endpoint works while the
+/// database is unavailable.
 #[utoipa::path(get, path = "/v1/switches", tag = "overload",
     responses((status = 200, description = "State of this server", body = SwitchList)))]
 pub(crate) async fn list_switches(State(ops): State<Arc<Ops>>) -> Json<SwitchList> {
@@ -70,8 +71,8 @@ pub(crate) async fn list_switches(State(ops): State<Arc<Ops>>) -> Json<SwitchLis
 
 /// Set a switch permanently
 ///
-/// The value reaches the other servers in the same way as a mitigation. A mitigation that sets the same switch takes precedence until it
-/// ends.
+/// The value reaches the other servers in the same way as a mitigation. A mitigation that sets the
+/// same switch takes precedence until it ends.
 #[utoipa::path(put, path = "/v1/switches/{name}", tag = "overload", request_body = SwitchInput,
     params(("name" = String, Path, description = "Name of the switch", example = "search")),
     responses((status = 200, description = "Set", body = GuardResult), MitigationProblems))]

@@ -15,7 +15,8 @@ thread_local! {
     static NEXT: Cell<Option<(TraceId, SpanId)>> = const { Cell::new(None) };
 }
 
-/// Gives the exported span of a request the ids from its logs and its response, and the span of the client as parent.
+/// Gives the exported span of a request the ids from its logs and its response, and the span of the
+/// client as parent.
 pub(super) fn adopt(span: &Span, context: &TraceContext) {
     let trace = TraceId::from_bytes(context.trace_id);
     NEXT.set(Some((trace, SpanId::from_bytes(context.span_id))));
@@ -35,7 +36,8 @@ pub(super) fn adopt(span: &Span, context: &TraceContext) {
     NEXT.set(None);
 }
 
-/// Lets the exported span of a job's attempt continue the trace of the request that enqueued the job.
+/// Lets the exported span of a job's attempt continue the trace of the request that enqueued the
+/// job.
 pub(super) fn adopt_job(span: &Span, parent: &Traceparent) {
     let mut parts = parent.as_str().split('-').skip(1);
     let mut part = || parts.next().unwrap_or_default();

@@ -15,7 +15,8 @@ use super::line::Line;
 use super::queue::LogQueue;
 use super::settings::LogFormat;
 
-/// Span fields that each log line within the span repeats. The list is short, because recording them costs time in each request.
+/// Span fields that each log line within the span repeats. The list is short, because recording
+/// them costs time in each request.
 const CONTEXT_FIELDS: &[&str] = &[
     "trace_id",
     "request_id",

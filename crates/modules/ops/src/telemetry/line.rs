@@ -38,7 +38,8 @@ impl Line<'_> {
         line.into_bytes()
     }
 
-    /// Returns the message with its fields for the report of an incident, as in `slow request (status=200, duration_ms=312)`.
+    /// Returns the message with its fields for the report of an incident, as in
+    /// `slow request (status=200, duration_ms=312)`.
     pub(super) fn summary(&self) -> String {
         let field = |(name, value): &(&str, Value)| format!("{name}={value}");
         match self.fields.iter().map(field).collect::<Vec<_>>().join(", ") {

@@ -35,7 +35,8 @@ impl LogQueue {
             let _ = wait.recv_timeout(timeout);
         }
     }
-    /// Queues a line, which must end with a line break. If the queue is full, the line is dropped and counted.
+    /// Queues a line, which must end with a line break. If the queue is full, the line is dropped
+    /// and counted.
     pub(super) fn send(&self, line: Vec<u8>) {
         if let Err(TrySendError::Full(_)) = self.queue.try_send(Entry::Line(line)) {
             self.dropped.increment(1);

@@ -26,7 +26,8 @@ const CHECK_SECONDS: &[f64] = &[
     0.1,
     1.0,
 ];
-/// Histogram buckets for the waiting time and duration of jobs and for the delivery of events, in seconds.
+/// Histogram buckets for the waiting time and duration of jobs and for the delivery of events, in
+/// seconds.
 const JOB_SECONDS: &[f64] = &[
     0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0, 60.0,
     300.0, 1_800.0, 10_800.0,
@@ -84,7 +85,8 @@ fn describe() {
     }
 }
 
-/// Creates the counters of rare events with the value 0, because `rate()` ignores the first value of a counter.
+/// Creates the counters of rare events with the value 0, because `rate()` ignores the first value
+/// of a counter.
 fn create_rare_counters() {
     for name in [
         "stanchion_panics_total",

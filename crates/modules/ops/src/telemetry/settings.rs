@@ -11,12 +11,14 @@ section! {
         log: LogFormat = LogFormat::Text, Choice(&["text", "json"]);
         /// Log level, or directives such as `info,stanchion_web=debug`.
         level: String = "info".to_owned(), Text;
-        /// OTLP/HTTP endpoint for spans, such as `http://collector:4318`. If unset, spans are not exported. It needs a build with the
-        /// feature `otlp`.
+        /// OTLP/HTTP endpoint for spans, such as `http://collector:4318`. If unset, spans are not
+        /// exported. It needs a build with the feature `otlp`.
         otlp_export: Option<ServerUrl> = None, Url(&["https://", "http://"]);
-        /// Percentage of traces that are exported. The sampling decision of a caller takes precedence.
+        /// Percentage of traces that are exported. The sampling decision of a caller takes
+        /// precedence.
         otlp_sample_percent: u8 = 100, Integer(0..=100);
-        /// Address that receives OTLP over gRPC for incident investigations, usually on port 4317; disabled if unset.
+        /// Address that receives OTLP over gRPC for incident investigations, usually on port 4317;
+        /// disabled if unset.
         otlp_listen_grpc: Option<SocketAddr> = None, Address;
         /// Address that receives OTLP over HTTP, usually on port 4318; disabled if unset.
         otlp_listen_http: Option<SocketAddr> = None, Address;

@@ -8,23 +8,27 @@ use stanchion_kernel::settings::ServerUrl;
 section! {
     /// `[cache]`: the cache of products and lists in the memory of each server.
     [cache] CacheSection {
-        /// Maximum size of the cache in bytes; 0 disables it. A quarter is used for lists and slugs.
+        /// Maximum size of the cache in bytes; 0 disables it. A quarter is used for lists and
+        /// slugs.
         l1_bytes: u64 = 64 << 20, Integer(0..=1 << 40);
-        /// When a changed product is loaded: with `aside`, on its next read; with `through`, immediately on every server.
+        /// When a changed product is loaded: with `aside`, on its next read; with `through`,
+        /// immediately on every server.
         policy: CachePolicy = CachePolicy::Aside, Choice(&["aside", "through"]);
         /// Time after which an entry is reloaded, even if it has not changed.
         ttl_seconds: u64 = 3_600, Integer(1..=604_800);
-        /// How long cached lists may still be returned after any product changes, while they are reloaded. Callers with the scope
-        /// `catalog:write` always get current lists.
+        /// How long cached lists may still be returned after any product changes, while they are
+        /// reloaded. Callers with the scope `catalog:write` always get current lists.
         list_ms: u64 = 1_000, Integer(0..=60_000);
-        /// How long stale products and lists are returned while the database is unavailable or overloaded. It also sets `stale-if-error` in
-        /// public responses. API keys that this server knows stay valid for reads during an outage.
+        /// How long stale products and lists are returned while the database is unavailable or
+        /// overloaded. It also sets `stale-if-error` in public responses. API keys that this server
+        /// knows stay valid for reads during an outage.
         stale_if_error_seconds: u64 = 300, Integer(0..=86_400);
-        /// Number of the most popular products that a server loads before it accepts requests; 0 disables this. It takes 3 seconds at most.
+        /// Number of the most popular products that a server loads before it accepts requests; 0
+        /// disables this. It takes 3 seconds at most.
         warm_products: u32 = 1_000, Integer(0..=100_000);
-        /// URL of a Redis in which servers share cached products and lists; leave it empty to use none. With `redis_sentinel`, list the
-        /// Sentinels; with `redis_cluster`, list some of the nodes. The user and password are taken from the first URL. Requires
-        /// PostgreSQL.
+        /// URL of a Redis in which servers share cached products and lists; leave it empty to use
+        /// none. With `redis_sentinel`, list the Sentinels; with `redis_cluster`, list some of the
+        /// nodes. The user and password are taken from the first URL. Requires PostgreSQL.
         redis_urls: Vec<ServerUrl> = Vec::new(), Urls(&["redis://", "rediss://"]);
         /// Name under which the Sentinels monitor the primary.
         redis_sentinel: Option<String> = None, Text;
@@ -38,7 +42,8 @@ section! {
 }
 
 impl CacheSection {
-    /// Returns the settings of the Redis in which servers share values of this `format`; `None` if there is none.
+    /// Returns the settings of the Redis in which servers share values of this `format`; `None` if
+    /// there is none.
     pub fn redis_config(&self, format: &str) -> Option<RedisConfig> {
         let urls = &self.redis_urls;
         let sentinel = self.redis_sentinel.as_deref();

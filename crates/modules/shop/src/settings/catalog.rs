@@ -4,11 +4,12 @@ use stanchion_search::Language;
 stanchion_kernel::section! {
     /// `[catalog]`: products.
     [catalog] CatalogSection {
-        /// Language of the products, which selects the search stemmer; `none` disables stemming. After a change, a server builds a new
-        /// search index when it starts.
+        /// Language of the products, which selects the search stemmer; `none` disables stemming.
+        /// After a change, a server builds a new search index when it starts.
         language: Language = Language::ENGLISH, Choice(Language::CODES);
-        /// Address of a product's page in your storefront, for example `https://shop.example/products/{slug}`. The console links to it,
-        /// and `GET /v1/shop` publishes it.
+        /// Address of a product's page in your storefront, for example
+        /// `https://shop.example/products/{slug}`. The console links to it, and `GET /v1/shop`
+        /// publishes it.
         product_url: Option<ServerUrl> = None, Url(&["https://", "http://"]);
     }
 }

@@ -12,34 +12,43 @@ use stanchion_store::objects::Objects;
 section! {
     /// `[media]`: images.
     [media] MediaSection {
-        /// Location of the images: a directory, an S3 bucket or an Azure container. Cloud credentials come from the usual environment
-        /// variables, `AWS_…` or `AZURE_…`.
+        /// Location of the images: a directory, an S3 bucket or an Azure container. Cloud
+        /// credentials come from the usual environment variables, `AWS_…` or `AZURE_…`.
         store: ServerUrl = ServerUrl::new("file:stanchion-data/media"), Url(&["file:", "s3://", "az://"]);
-        /// Public base URL of the server, or of a CDN in front of it, for example `https://cdn.example.com`. It makes the URLs of all
-        /// renditions absolute, so that they work on other origins. If unset, they begin with `/media/`.
+        /// Public base URL of the server, or of a CDN in front of it, for example
+        /// `https://cdn.example.com`. It makes the URLs of all renditions absolute, so that they
+        /// work on other origins. If unset, they begin with `/media/`.
         public_url: Option<ServerUrl> = None, Url(&["https://", "http://"]);
-        /// Directory, bucket or container from which `image.import` reads. Its files are never changed. Servers and workers need it.
+        /// Directory, bucket or container from which `image.import` reads. Its files are never
+        /// changed. Servers and workers need it.
         inbox: Option<ServerUrl> = None, Url(&["file:", "s3://", "az://"]);
-        /// Private networks from which images may be downloaded by URL, for example `10.1.2.0/24`. Public addresses are always allowed.
+        /// Private networks from which images may be downloaded by URL, for example `10.1.2.0/24`.
+        /// Public addresses are always allowed.
         allowed_networks: Vec<IpNet> = Vec::new(), Networks;
-        /// Timeout for a request to `store`, including its retries. It covers the start of a read, or a write of up to 5 MiB.
+        /// Timeout for a request to `store`, including its retries. It covers the start of a read,
+        /// or a write of up to 5 MiB.
         store_timeout_ms: u64 = 10_000, Integer(10..=3_600_000);
-        /// Directory for temporary files of uploads and renditions; defaults to the system's temporary directory.
+        /// Directory for temporary files of uploads and renditions; defaults to the system's
+        /// temporary directory.
         directory: Option<PathBuf> = None, Path;
         /// Maximum size of an original; larger ones get 413.
         max_bytes: u64 = ImageLimits::default().bytes, Integer(1_000..=1_000_000_000);
-        /// Maximum number of pixels of an original; larger ones get 422. So does a smaller one that needs more than 1.3 GB to render.
+        /// Maximum number of pixels of an original; larger ones get 422. So does a smaller one that
+        /// needs more than 1.3 GB to render.
         max_pixels: u64 = ImageLimits::default().pixels, Integer(1..=220_000_000);
-        /// Maximum number of images per product, including those of its variants; adding another returns 409.
+        /// Maximum number of images per product, including those of its variants; adding another
+        /// returns 409.
         max_per_product: usize = 250, Integer(1..=1_000);
-        /// Timeout for an upload. The response is 408 if the server spent most of that time waiting for the client, and 503 otherwise. A
-        /// download by URL gets half of this time.
+        /// Timeout for an upload. The response is 408 if the server spent most of that time waiting
+        /// for the client, and 503 otherwise. A download by URL gets half of this time.
         upload_timeout_ms: u64 = 60_000, Integer(100..=3_600_000);
-        /// Whether a server decodes an upload before it accepts it. With `false`, some damaged images are accepted and fail later.
+        /// Whether a server decodes an upload before it accepts it. With `false`, some damaged
+        /// images are accepted and fail later.
         decode_uploads: bool = true, Boolean;
         /// Timeout for the process that renders an image. It limits the CPU time too.
         render_timeout_ms: u64 = 30_000, Integer(100..=3_600_000);
-        /// The widths of new images' renditions in pixels, 1 to 8 of them. A rendition is never wider than its original.
+        /// The widths of new images' renditions in pixels, 1 to 8 of them. A rendition is never
+        /// wider than its original.
         widths: Vec<u32> = Recipe::default().widths, Integers(16..=4_096);
         /// Whether renditions are created as WebP in addition to JPEG.
         webp: bool = true, Boolean;
@@ -47,8 +56,8 @@ section! {
         jpeg_quality: u8 = Recipe::default().jpeg_quality, Integer(1..=100);
         /// Quality of WebP renditions.
         webp_quality: u8 = Recipe::default().webp_quality, Integer(1..=100);
-        /// Whether unused objects are deleted. Set it to `false` on a copy of the database that a disk snapshot or a physical backup
-        /// created, if the copy uses the same `media.store`.
+        /// Whether unused objects are deleted. Set it to `false` on a copy of the database that a
+        /// disk snapshot or a physical backup created, if the copy uses the same `media.store`.
         collect: bool = true, Boolean;
         /// How long an object is kept once nothing refers to it. Its URL works until then.
         collect_grace_seconds: u64 = 3_600, Integer(1..=31_536_000);
@@ -66,7 +75,8 @@ impl MediaSection {
         Ok(objects.with_timeout(Duration::from_millis(self.store_timeout_ms)))
     }
 
-    /// Returns the text in front of `/media/` in the URLs of renditions; it is empty without `public_url`.
+    /// Returns the text in front of `/media/` in the URLs of renditions; it is empty without
+    /// `public_url`.
     ///
     /// # Errors
     /// If `public_url` has a part that must not be published, or that a path cannot follow.
@@ -84,7 +94,8 @@ impl MediaSection {
         self.directory.clone().unwrap_or_else(std::env::temp_dir)
     }
 
-    /// Checks that temporary files can be created. In a read-only container, `/tmp` exists but accepts none.
+    /// Checks that temporary files can be created. In a read-only container, `/tmp` exists but
+    /// accepts none.
     pub fn check_directory(&self) -> anyhow::Result<()> {
         let directory = self.directory();
         stanchion_kernel::temporary::check_writable(&directory).with_context(|| {

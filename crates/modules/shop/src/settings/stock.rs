@@ -6,14 +6,15 @@ use stanchion_stock::StockConfig;
 stanchion_kernel::section! {
     /// `[stock]`: stock and reservations.
     [stock] StockSection {
-        /// Time allowed for a stock change to wait in the queue, and then for its locks and retries. After that, the client gets 503 with
-        /// `Retry-After`.
+        /// Time allowed for a stock change to wait in the queue, and then for its locks and
+        /// retries. After that, the client gets 503 with `Retry-After`.
         deadline_ms: u64 = millis(StockConfig::default().deadline), Integer(10..=60_000);
-        /// Days after which movements are folded into opening balances, and finished reservations are deleted. Without it, the
-        /// ledger is kept forever.
+        /// Days after which movements are folded into opening balances, and finished reservations
+        /// are deleted. Without it, the ledger is kept forever.
         retention_days: Option<u64> = None, Integer(45..=36_500);
-        /// Address of an order's page in your own system, with `{reference}` or `{id}` in place of its reservation's, for example
-        /// `https://shop.example/admin/orders/{reference}`. The console links to it, and `GET /v1/stock-settings` publishes it.
+        /// Address of an order's page in your own system, with `{reference}` or `{id}` in place of
+        /// its reservation's, for example `https://shop.example/admin/orders/{reference}`. The
+        /// console links to it, and `GET /v1/stock-settings` publishes it.
         order_url: Option<ServerUrl> = None, Url(&["https://", "http://"]);
     }
 }

@@ -1,7 +1,8 @@
 //! Lets the server's own bulk work wait for a busy database.
 //!
-//! A shopper's request gets 503 after two seconds in a queue, and the client tries again. An import or the fill of the demo has no client
-//! that would do so, and one slow moment among its thousands of writes would end it halfway.
+//! A shopper's request gets 503 after two seconds in a queue, and the client tries again. An import
+//! or the fill of the demo has no client that would do so, and one slow moment among its thousands
+//! of writes would end it halfway.
 
 use std::time::Duration;
 
@@ -16,7 +17,8 @@ const MAX_WAIT: Duration = Duration::from_mins(5);
 const PAUSE: Duration = Duration::from_millis(100);
 
 impl Shop {
-    /// Repeats a step of bulk work while the database or the stock is busy, for up to five minutes. The step must be safe to repeat.
+    /// Repeats a step of bulk work while the database or the stock is busy, for up to five minutes.
+    /// The step must be safe to repeat.
     pub async fn retry_while_busy<T, E, F>(&self, step: impl Fn() -> F) -> Result<T, ShopError>
     where
         F: Future<Output = Result<T, E>>,

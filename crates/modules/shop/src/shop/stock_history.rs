@@ -1,4 +1,5 @@
-//! Changes of the stock that belong to an action. Each is recorded in the transaction that makes it, so that an undo finds it.
+//! Changes of the stock that belong to an action. Each is recorded in the transaction that makes
+//! it, so that an undo finds it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -104,7 +105,8 @@ impl StockValues {
     }
 }
 
-/// Describes the change of a row for the history; `None` if no value differs. See [`LedgerPosition`] for `counted_at`.
+/// Describes the change of a row for the history; `None` if no value differs. See
+/// [`LedgerPosition`] for `counted_at`.
 pub fn describe(
     product_id: Uuid,
     rows: &RowChange,
@@ -126,7 +128,8 @@ pub fn describe(
 }
 
 impl Shop {
-    /// Counts the stock of variants that the transaction has locked or created. See [`Stock::count`](stanchion_stock::Stock::count).
+    /// Counts the stock of variants that the transaction has locked or created. See
+    /// [`Stock::count`](stanchion_stock::Stock::count).
     ///
     /// # Errors
     /// Errors of the stock and of the database.

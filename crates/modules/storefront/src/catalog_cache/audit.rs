@@ -10,10 +10,12 @@ use super::{CachedProduct, CatalogCache, PageKey};
 
 /// Number of cached reads for each compared one.
 const INTERVAL: u64 = 1_000;
-/// Minimum time between two comparisons. Without it, the load on the database would grow with the hits of the cache.
+/// Minimum time between two comparisons. Without it, the load on the database would grow with the
+/// hits of the cache.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Compares some cached products with the database, and evicts those that differ. The cause is a manual change or a bug.
+/// Compares some cached products with the database, and evicts those that differ. The cause is a
+/// manual change or a bug.
 pub(super) struct Auditor {
     reads: AtomicU64,
     /// Whether a comparison or the pause after it is in progress.
@@ -65,7 +67,8 @@ impl CatalogCache {
                         cache.auditor.stale.increment(1);
                         tracing::error!(%id, "a cached product is older than the database");
                         cache.evict(&vec![id].into());
-                        // Redis and the other servers may have the same value, and only the feed reaches them.
+                        // Redis and the other servers may have the same value, and only the feed
+                        // reaches them.
                         if let Err(error) = Self::purge(&cache.store, Some(id)).await {
                             tracing::warn!(%id, %error, "cannot purge an outdated product");
                         }
@@ -80,12 +83,13 @@ impl CatalogCache {
         }
     }
 
-    /// Whether the cached page has the content in the database; `None` if it is not cached any more, or has changed during the comparison.
+    /// Whether the cached page has the content in the database; `None` if it is not cached any
+    /// more, or has changed during the comparison.
     pub(super) async fn audit(&self, id: Uuid) -> Option<bool> {
         let cached = self.products.peek(&PageKey::Shop(id))?;
         let loaded = self.load(id, None).await.ok()?;
-        // Each change that the load has seen now removes the entry. Equal content would prove less, because a stock level can change and
-        // change back without a new revision.
+        // Each change that the load has seen now removes the entry. Equal content would prove less,
+        // because a stock level can change and change back without a new revision.
         self.invalidator.catch_up().await.ok()?;
         let current_entry = self.products.peek(&PageKey::Shop(id))?;
         let is_same_entry =

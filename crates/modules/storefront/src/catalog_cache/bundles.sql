@@ -1,4 +1,5 @@
--- The products of the bundles that contain one of the SKUs in the JSON array $1. It reads all bundles.
+-- The products of the bundles that contain one of the SKUs in the JSON array $1. It reads all
+-- bundles.
 SELECT product_id FROM stanchion_catalog.variants
 WHERE sku {in SELECT b.sku FROM stanchion_stock.stock AS b
     INDEXED BY stanchion_stock_bundles --? !postgres

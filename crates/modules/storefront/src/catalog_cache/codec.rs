@@ -30,10 +30,12 @@ pub(super) const LISTS: Codec<ListKey, Arc<CachedList>> = Codec {
     read: |json| Some(CachedList::new(json.clone())),
 };
 
-/// Size of the two flags, the id, the version, the time, and the lengths of the slug, the category and the views' inputs.
+/// Size of the two flags, the id, the version, the time, and the lengths of the slug, the category
+/// and the views' inputs.
 const HEADER: usize = 2 + 16 + 8 + 8 + 3 * 8;
 
-/// Writes the flags and numbers, the slug, the main category, the views' inputs and the JSON. A missing product is empty.
+/// Writes the flags and numbers, the slug, the main category, the views' inputs and the JSON. A
+/// missing product is empty.
 fn write_product(product: &Option<Arc<CachedProduct>>) -> Vec<u8> {
     let Some(product) = product else {
         return Vec::new();

@@ -18,7 +18,8 @@ use super::{ALL, CatalogCache, PURGE, PageKey};
 
 const CHANGED_VARIANTS: &str = include_str!("changed_variants.sql");
 const BUNDLES: &str = include_str!("bundles.sql");
-/// Maximum number of values that wait for their load with the policy `through`. Their next reader loads further ones.
+/// Maximum number of values that wait for their load with the policy `through`. Their next reader
+/// loads further ones.
 const MAX_CHANGED: usize = 200_000;
 
 /// Key of a value that the policy `through` loads again.
@@ -27,7 +28,8 @@ pub(super) enum Forgotten {
     Slug(String),
 }
 
-/// Entries that change availability. They do not name all pages that show it, because a sale would have to look those up.
+/// Entries that change availability. They do not name all pages that show it, because a sale would
+/// have to look those up.
 #[derive(Default)]
 struct SupplyChanges {
     /// SKUs whose stock level may have changed.
@@ -100,7 +102,8 @@ impl CatalogCache {
         }
     }
 
-    /// Forgets the pages whose availability may have changed. After an error, the feed counts as unread until a retry succeeds.
+    /// Forgets the pages whose availability may have changed. After an error, the feed counts as
+    /// unread until a retry succeeds.
     async fn apply_supply(
         &self,
         changes: SupplyChanges,
@@ -154,10 +157,12 @@ impl SupplyChanges {
         changes
     }
 
-    /// Finds the products of the changed variants, and those of the bundles that contain them. If a variant has left a product or a bundle
-    /// in the meantime, that product has an entry of its own.
+    /// Finds the products of the changed variants, and those of the bundles that contain them. If a
+    /// variant has left a product or a bundle in the meantime, that product has an entry of its
+    /// own.
     ///
-    /// The queries use the feed's connection, so that a busy pool does not make the whole cache stale.
+    /// The queries use the feed's connection, so that a busy pool does not make the whole cache
+    /// stale.
     async fn find_pages(&self, store: &Store) -> Result<BTreeSet<Uuid>, StoreError> {
         let variants = Query::new("cache_changed_variants", CHANGED_VARIANTS)
             .bind(json!(self.skus).to_string())

@@ -1,4 +1,5 @@
-//! Loads of the cache: their slots of the concurrency limit, and the stale results that replace slow and failed ones.
+//! Loads of the cache: their slots of the concurrency limit, and the stale results that replace
+//! slow and failed ones.
 
 use std::convert::Infallible;
 use std::hash::Hash;
@@ -19,9 +20,11 @@ use super::follow::Forgotten;
 use super::{CachedProduct, CatalogCache, Freshness, PageKey};
 use crate::page::{ProductPage, Reader};
 
-/// Number of concurrent loads of the policy `through`. It is below the lowest concurrency limit of reads, so that clients find a slot.
+/// Number of concurrent loads of the policy `through`. It is below the lowest concurrency limit of
+/// reads, so that clients find a slot.
 const THROUGH_LOADS: usize = 32;
-/// Longest wait for a load while a stale value could replace it. An ordinary query is faster, so this matters only under overload.
+/// Longest wait for a load while a stale value could replace it. An ordinary query is faster, so
+/// this matters only under overload.
 const MAX_WAIT: Duration = Duration::from_millis(250);
 /// The same for a caller who has asked for the newest value with `no-cache`.
 const MAX_WAIT_FOR_LATEST: Duration = Duration::from_secs(1);
@@ -30,7 +33,8 @@ type LoadedProduct = Result<Option<Arc<CachedProduct>>, Problem>;
 type LoadedId = Result<Option<Uuid>, Problem>;
 
 impl CatalogCache {
-    /// Reads a value. `if_error` is the requirement for a stale one, which replaces a failed or slow load; `None` forbids it.
+    /// Reads a value. `if_error` is the requirement for a stale one, which replaces a failed or
+    /// slow load; `None` forbids it.
     pub(super) async fn read<K, V, F>(
         &self,
         cache: &Cache<K, V, Problem>,
@@ -148,8 +152,9 @@ impl CatalogCache {
         async move { catalog.resolve_slug(&slug).await.map_err(to_problem) }
     }
 
-    /// Runs a query in a slot of its class. The slot belongs to the returned future, which the cache runs to its end in a task of its
-    /// own, so that a client cannot free the slot by disconnecting.
+    /// Runs a query in a slot of its class. The slot belongs to the returned future, which the
+    /// cache runs to its end in a task of its own, so that a client cannot free the slot by
+    /// disconnecting.
     pub(crate) fn admitted<T, F>(
         &self,
         class: Class,

@@ -1,8 +1,8 @@
 //! Keys with a write that is acknowledged, but has not come through the change feed yet.
 //!
-//! A merchant who saves a price must see it on the next page load. The save could wait until the cache has read the feed, but on PostgreSQL
-//! that costs another round trip or two, and most writes are not read that soon. So the save returns at once, and only the readers of that
-//! product wait.
+//! A merchant who saves a price must see it on the next page load. The save could wait until the
+//! cache has read the feed, but on PostgreSQL that costs another round trip or two, and most writes
+//! are not read that soon. So the save returns at once, and only the readers of that product wait.
 
 use std::collections::HashMap;
 use std::hash::Hash;
@@ -14,7 +14,8 @@ use tokio::sync::watch;
 /// A channel that closes when the cache has applied a write.
 type Applied = watch::Receiver<()>;
 
-/// The last write of each key. Applying it also applies the earlier ones, because they were committed before it was inserted.
+/// The last write of each key. Applying it also applies the earlier ones, because they were
+/// committed before it was inserted.
 #[derive(Debug, Default)]
 pub(super) struct PendingWrites<K> {
     by_key: Mutex<HashMap<K, Applied>>,

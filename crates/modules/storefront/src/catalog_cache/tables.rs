@@ -1,4 +1,5 @@
-//! The cached markets and locales. Each is a small table that a server holds as a whole, because every view needs it.
+//! The cached markets and locales. Each is a small table that a server holds as a whole, because
+//! every view needs it.
 
 use std::sync::Arc;
 
@@ -104,7 +105,8 @@ impl CatalogCache {
         })
     }
 
-    /// Loads a table again without waiting for a reader, who might only come once the database is down.
+    /// Loads a table again without waiting for a reader, who might only come once the database is
+    /// down.
     pub(super) fn reload_table<T: Table>(&self, cache: &TableCache<T>) {
         cache.forget_all();
         cache.refresh(&(), || self.load_table::<T>(None));
@@ -134,7 +136,8 @@ impl CatalogCache {
         if let Some(table) = self.try_table(cache, freshness) {
             return Ok(table);
         }
-        // A known change removes the entry, so a market or a locale that was closed is not served as a stale public one.
+        // A known change removes the entry, so a market or a locale that was closed is not served
+        // as a stale public one.
         let if_error = (freshness != Freshness::Latest).then_some(Need::Recent);
         let load = || self.load_table::<T>(Some(caller));
         Box::pin(self.read(cache, &(), freshness, if_error, load)).await

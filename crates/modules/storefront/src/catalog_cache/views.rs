@@ -1,7 +1,8 @@
 //! Pages in a market or a locale.
 //!
-//! Only the shop's own page is loaded. Every other view is computed from it, and memoized under a key that changes with any of its inputs.
-//! So a new rate or label causes no load of a product, and during an outage every cached product can be shown in every market and locale.
+//! Only the shop's own page is loaded. Every other view is computed from it, and memoized under a
+//! key that changes with any of its inputs. So a new rate or label causes no load of a product, and
+//! during an outage every cached product can be shown in every market and locale.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::Arc;
@@ -16,7 +17,8 @@ use stanchion_web::{CompressOnce, Problem};
 use super::{CachedProduct, CatalogCache, PageKey, json};
 use crate::ProductPage;
 
-/// [`ViewInputs`] as JSON, and its hash. Both are empty for most products of a shop without markets and locales.
+/// [`ViewInputs`] as JSON, and its hash. Both are empty for most products of a shop without markets
+/// and locales.
 #[derive(Clone, Debug, Default)]
 pub(super) struct EncodedInputs {
     pub(super) json: Bytes,
@@ -45,7 +47,8 @@ impl EncodedInputs {
 }
 
 impl CatalogCache {
-    /// Returns a page from [`CatalogCache::product`] in a market, a locale or both; `None` if nothing is for sale in that market.
+    /// Returns a page from [`CatalogCache::product`] in a market, a locale or both; `None` if
+    /// nothing is for sale in that market.
     pub(crate) fn view(
         &self,
         page: &CachedProduct,
@@ -57,7 +60,8 @@ impl CatalogCache {
     }
 }
 
-/// Identifies the market and the locales as they are now. It includes their times, because a restore can lead to the same version twice.
+/// Identifies the market and the locales as they are now. It includes their times, because a
+/// restore can lead to the same version twice.
 fn context_hash(context: ViewContext<'_>) -> u64 {
     let mut hasher = DefaultHasher::new();
     let market = context

@@ -17,7 +17,8 @@ pub struct Written {
     pub ids: Option<Vec<Uuid>>,
     /// The slug of the written product afterwards, if the write can have changed it.
     pub slug: Option<String>,
-    /// Whether `ids` and `slug` name everything that has changed, apart from lists. That is not so if a bundle's availability can change.
+    /// Whether `ids` and `slug` name everything that has changed, apart from lists. That is not so
+    /// if a bundle's availability can change.
     pub is_complete: bool,
     /// Whether a market has changed.
     pub has_market: bool,
@@ -57,8 +58,9 @@ impl From<&Product> for Written {
 }
 
 impl CatalogCache {
-    /// Runs a write to the catalog unless the switch `read-only` is enabled. Once it has returned, each read of this process contains it.
-    /// `written` names the changed products, which are evicted if the feed cannot be read.
+    /// Runs a write to the catalog unless the switch `read-only` is enabled. Once it has returned,
+    /// each read of this process contains it. `written` names the changed products, which are
+    /// evicted if the feed cannot be read.
     pub async fn write<T, W: Into<Written>>(
         &self,
         write: impl Future<Output = Result<T, ShopError>>,
@@ -84,8 +86,8 @@ impl CatalogCache {
         Ok(())
     }
 
-    /// Like [`ProductRef::resolve`], for a write. If there is no such product, the cache catches up, so that the next read does not find it
-    /// either.
+    /// Like [`ProductRef::resolve`], for a write. If there is no such product, the cache catches
+    /// up, so that the next read does not find it either.
     pub async fn resolve_for_write(&self, product: &ProductRef) -> Result<Uuid, ShopError> {
         let resolved = product.resolve(&self.catalog).await;
         if resolved.as_ref().is_err_and(ShopError::depends_on_state) {
@@ -94,12 +96,14 @@ impl CatalogCache {
         resolved
     }
 
-    /// Makes later reads contain a write. Call it after each commit, before the write is acknowledged.
+    /// Makes later reads contain a write. Call it after each commit, before the write is
+    /// acknowledged.
     ///
-    /// It reads the change feed. On PostgreSQL, that happens in the background if `written` [is complete](Written::is_complete).
+    /// It reads the change feed. On PostgreSQL, that happens in the background if `written`
+    /// [is complete](Written::is_complete).
     ///
-    /// If the feed cannot be read, an outage may be beginning, so it evicts only the `written` products. Lists and other slugs stay
-    /// as stale copies.
+    /// If the feed cannot be read, an outage may be beginning, so it evicts only the `written`
+    /// products. Lists and other slugs stay as stale copies.
     pub async fn apply_write(&self, written: impl Into<Written>) {
         let written = written.into();
         if written.is_complete && matches!(self.store.backend(), Backend::Postgres(_)) {
@@ -109,7 +113,8 @@ impl CatalogCache {
         }
     }
 
-    /// Makes the readers of the written products wait instead of the writer. The timeout of the feed's read bounds that wait.
+    /// Makes the readers of the written products wait instead of the writer. The timeout of the
+    /// feed's read bounds that wait.
     fn apply_in_background(&self, written: Written) {
         let (applying, write) = watch::channel(());
         for id in written.ids.iter().flatten() {
@@ -139,7 +144,8 @@ impl CatalogCache {
         }
     }
 
-    /// Removes the written products and their new slug. Any list may depend on them, so all lists become stale.
+    /// Removes the written products and their new slug. Any list may depend on them, so all lists
+    /// become stale.
     pub(super) fn evict(&self, written: &Written) {
         match &written.ids {
             Some(ids) => ids

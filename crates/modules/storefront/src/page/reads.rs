@@ -66,7 +66,8 @@ impl PageReads {
         }
     }
 
-    /// Reads a page's content, and a supply that covers its SKUs; `None` if the product does not exist or is deleted.
+    /// Reads a page's content, and a supply that covers its SKUs; `None` if the product does not
+    /// exist or is deleted.
     pub(crate) async fn read(
         &self,
         id: Uuid,

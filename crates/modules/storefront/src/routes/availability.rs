@@ -36,7 +36,8 @@ const INVALID_QUANTITY: &str =
 /// Error for a location that is unknown or private.
 const INVALID_LOCATION: &str =
     "`location` must be the code of a location that is marked as `public`";
-/// Largest number of units of a SKU that a caller without `stock:read` may ask for. Otherwise a few requests would reveal any stock.
+/// Largest number of units of a SKU that a caller without `stock:read` may ask for. Otherwise a few
+/// requests would reveal any stock.
 const MAX_PUBLIC_UNITS: i64 = 10;
 
 /// Prices and availability of variants.
@@ -57,7 +58,8 @@ struct Offer {
     /// The variant's value for each option.
     #[schema(value_type = std::collections::BTreeMap<String, String>, example = json!({"Size": "M"}))]
     options: OptionValues,
-    /// With the parameter `locale`: the tag of the best locale that the shop has for it, or `und` if all texts are originals.
+    /// With the parameter `locale`: the tag of the best locale that the shop has for it, or `und`
+    /// if all texts are originals.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     locale: Option<String>,
@@ -66,17 +68,19 @@ struct Offer {
     #[schema(nullable = false)]
     labels: Option<BTreeMap<String, LabelGroup>>,
     price: Price,
-    /// With `details=true`: the lowest price of the 30 days before the sale began. It is missing unless the variant has been public
-    /// since the start of those days.
+    /// With `details=true`: the lowest price of the 30 days before the sale began. It is missing
+    /// unless the variant has been public since the start of those days.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     lowest_prior_price: Option<Money>,
-    /// With `details=true`, in place of `lowest_prior_price` for a variant that is new or was hidden for a week or more.
+    /// With `details=true`, in place of `lowest_prior_price` for a variant that is new or was
+    /// hidden for a week or more.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     partial_prior_price: Option<PartialPriorPrice>,
     availability: Availability,
-    /// When the variant should be in stock again; only while it is on backorder, and the merchant's date has not passed.
+    /// When the variant should be in stock again; only while it is on backorder, and the merchant's
+    /// date has not passed.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime, nullable = false)]
     restock_expected_at: Option<Timestamp>,
@@ -87,7 +91,8 @@ struct Offer {
     /// The contents of a bundle, without the variants that the caller cannot read.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     components: Vec<Line>,
-    /// With `details=true`: the first ready image that shows the variant, or else the first one of its product.
+    /// With `details=true`: the first ready image that shows the variant, or else the first one of
+    /// its product.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     image: Option<Image>,
@@ -99,19 +104,23 @@ pub(crate) struct AvailabilityQuery {
     /// One to 100 SKUs
     #[param(min_items = 1, max_items = 100)]
     sku: Vec<String>,
-    /// The wanted quantity of each `sku`, in the same order. More than 10 units, also of one component of several bundles, require the
-    /// scope `stock:read`
+    /// The wanted quantity of each `sku`, in the same order. More than 10 units, also of one
+    /// component of several bundles, require the scope `stock:read`
     #[serde(default)]
     #[param(max_items = 100)]
     quantity: Vec<i64>,
-    /// Whether to include each item's `image`, and its `lowest_prior_price` or `partial_prior_price`
+    /// Whether to include each item's `image`, and its `lowest_prior_price` or
+    /// `partial_prior_price`
     #[serde(default)]
     details: bool,
-    /// Code of a public location. `availability` and `can_order` then refer to a cart that is restricted to it, and so cannot backorder
+    /// Code of a public location. `availability` and `can_order` then refer to a cart that is
+    /// restricted to it, and so cannot backorder
     location: Option<String>,
-    /// Key of a market. Prices are then in its currency, and variants that are not for sale there are left out
+    /// Key of a market. Prices are then in its currency, and variants that are not for sale there
+    /// are left out
     market: Option<String>,
-    /// A language tag such as `fr-CH`. The products' names are then translated, and each item has `labels`
+    /// A language tag such as `fr-CH`. The products' names are then translated, and each item has
+    /// `labels`
     #[param(value_type = Option<String>)]
     locale: Option<LanguageTag>,
 }
@@ -143,9 +152,10 @@ impl AvailabilityQuery {
 
 /// Get prices and availability, for example for a cart
 ///
-/// The response comes from the database, not from a cache, and the database's clock decides whether a sale applies. Callers without
-/// `catalog:write` see only variants that are for sale. Each `quantity` is checked on its own, so only a reservation shows whether there is
-/// enough for a bundle and for one of its components together.
+/// The response comes from the database, not from a cache, and the database's clock decides whether
+/// a sale applies. Callers without `catalog:write` see only variants that are for sale. Each
+/// `quantity` is checked on its own, so only a reservation shows whether there is enough for a
+/// bundle and for one of its components together.
 #[utoipa::path(get, path = "/v1/availability", tag = "catalog",
     params(AvailabilityQuery),
     responses((status = 200, description = "Prices and availability", body = OfferList), AvailabilityProblems))]
@@ -245,7 +255,8 @@ pub(crate) async fn get_availability(
     Ok(([(CACHE_CONTROL, "private, no-cache")], Json(list)).into_response())
 }
 
-/// Returns the requested market if the caller may see it, with its previous values if a prior price needs them.
+/// Returns the requested market if the caller may see it, with its previous values if a prior price
+/// needs them.
 async fn readable_market(
     catalog: &Catalog,
     caller: &Caller,
@@ -268,7 +279,8 @@ async fn readable_market(
     Ok(Some(market))
 }
 
-/// Finds the requested location. A private one gets the same error as an unknown one, so that shoppers cannot discover it.
+/// Finds the requested location. A private one gets the same error as an unknown one, so that
+/// shoppers cannot discover it.
 async fn public_location(
     storefront: &Storefront,
     code: Option<&str>,
@@ -289,7 +301,8 @@ async fn public_location(
     }
 }
 
-/// Reads the variants and stock rows of SKUs, whether or not the caller may see them. On PostgreSQL, that is one round trip.
+/// Reads the variants and stock rows of SKUs, whether or not the caller may see them. On
+/// PostgreSQL, that is one round trip.
 async fn read(
     storefront: &Storefront,
     skus: &[String],
@@ -317,7 +330,8 @@ async fn read(
     Ok((priced, storefront.shop.stock().rows(storable).await?))
 }
 
-/// Rejects the quantities that reveal too much. One bundle of any size is allowed, because its `availability` reveals that already.
+/// Rejects the quantities that reveal too much. One bundle of any size is allowed, because its
+/// `availability` reveals that already.
 fn check_public(
     supply: &Supply,
     wanted: &[String],

@@ -11,7 +11,8 @@ use stanchion_web::problem::Problem;
 use super::caching::{CacheHeaders, with_status};
 use crate::{Freshness, ListKey, Storefront};
 
-/// Responds with a cached list, or loads it within the concurrency limit of lists. `key` must differ for callers who see different lists.
+/// Responds with a cached list, or loads it within the concurrency limit of lists. `key` must
+/// differ for callers who see different lists.
 pub(crate) async fn cached_list<F, E: Into<ShopError> + 'static>(
     storefront: &Storefront,
     caller: &Caller,

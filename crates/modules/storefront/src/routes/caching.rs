@@ -1,4 +1,5 @@
-//! HTTP caching: the directives of a request, `ETag`, `Cache-Control`, and `Cache-Status` (RFC 9211).
+//! HTTP caching: the directives of a request, `ETag`, `Cache-Control`, and `Cache-Status` (RFC
+//! 9211).
 
 use axum::body::Body;
 use axum::extract::FromRequestParts;
@@ -16,11 +17,13 @@ use crate::{Freshness, Source, Storefront};
 
 /// `Content-Type` of a document.
 pub const JSON: HeaderValue = HeaderValue::from_static("application/json");
-/// `Cache-Control` for callers with credentials. They revalidate each time, so that a browser shows a writer its own changes.
+/// `Cache-Control` for callers with credentials. They revalidate each time, so that a browser shows
+/// a writer its own changes.
 pub const PRIVATE: HeaderValue = HeaderValue::from_static("private, no-cache");
 /// `Cache-Control` for responses with `details`, which no cache may keep.
 pub(super) const NO_STORE: HeaderValue = HeaderValue::from_static("private, no-store");
-/// A cache must not give a public response to a caller with credentials, who may see more. A 304 has the same value as a 200.
+/// A cache must not give a public response to a caller with credentials, who may see more. A 304
+/// has the same value as a 200.
 const VARIES_BY: HeaderValue = HeaderValue::from_static("authorization, accept-encoding");
 const CACHE_STATUS: HeaderName = HeaderName::from_static("cache-status");
 /// Number of headers of a compressed response with rate limits.
@@ -51,7 +54,8 @@ impl CacheHeaders {
             let mut directives = fields.flat_map(|field| field.split(','));
             directives.any(|directive| directive.trim().eq_ignore_ascii_case(wanted))
         };
-        // Browsers send `no-cache` implicitly, so only an explicit directive (RFC 5861) forbids a stale response.
+        // Browsers send `no-cache` implicitly, so only an explicit directive (RFC 5861) forbids a
+        // stale response.
         let freshness = if has("stale-if-error=0") {
             Some(Freshness::Latest)
         } else {
@@ -69,7 +73,8 @@ impl CacheHeaders {
         self.respond_weak(storefront, body_hash(&json), json)
     }
 
-    /// Like [`CacheHeaders::respond`], with the [`body_hash`] as a weak tag, because the document may be compressed.
+    /// Like [`CacheHeaders::respond`], with the [`body_hash`] as a weak tag, because the document
+    /// may be compressed.
     pub(super) fn respond_weak(&self, storefront: &Storefront, hash: u64, json: Bytes) -> Response {
         self.respond(storefront, ETag::new(format_args!("{hash:x}")).weak(), json)
     }
@@ -97,7 +102,8 @@ impl CacheHeaders {
     }
 }
 
-/// Adds `Cache-Status`. A stale response has a negative TTL, and an `Age` that other caches count against their own limits.
+/// Adds `Cache-Status`. A stale response has a negative TTL, and an `Age` that other caches count
+/// against their own limits.
 pub fn with_status(mut response: Response, source: Source) -> Response {
     let status = match source {
         Source::Hit => HeaderValue::from_static("stanchion; hit"),

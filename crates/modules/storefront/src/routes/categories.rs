@@ -30,10 +30,12 @@ pub(crate) struct CategoryList {
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct ReadQuery {
-    /// Whether to add `rule` and `translations` to a category that has them. Requires `catalog:write`
+    /// Whether to add `rule` and `translations` to a category that has them. Requires
+    /// `catalog:write`
     #[serde(default)]
     details: bool,
-    /// A language tag such as `fr-CH`. Each text is then translated, and falls back to `fr` and then to the original
+    /// A language tag such as `fr-CH`. Each text is then translated, and falls back to `fr` and
+    /// then to the original
     #[param(value_type = Option<String>)]
     locale: Option<LanguageTag>,
 }
@@ -70,8 +72,8 @@ fn view(category: Category, query: CategoryQuery, locale: Option<&Fallbacks>) ->
 
 /// List categories, sorted by key
 ///
-/// Callers without `catalog:write` see only categories that have an active product or a rule, directly or in a descendant, and only
-/// active products in `featured`.
+/// Callers without `catalog:write` see only categories that have an active product or a rule,
+/// directly or in a descendant, and only active products in `featured`.
 #[utoipa::path(get, path = "/v1/categories", tag = "catalog", params(ReadQuery), responses(
     (status = 200, description = "All categories", body = CategoryList, headers(
         ("ETag" = String, description = "Hash of the body; send it in `If-None-Match` to get 304 if nothing has changed"),
@@ -126,8 +128,8 @@ pub(crate) async fn list_categories(
 
 /// Get a category
 ///
-/// You can pass the category's slug or one of its old slugs instead of its key. The response is not cached, so a storefront should list the
-/// categories instead.
+/// You can pass the category's slug or one of its old slugs instead of its key. The response is not
+/// cached, so a storefront should list the categories instead.
 #[utoipa::path(get, path = "/v1/categories/{key}", tag = "catalog", params(CategoryKey, ReadQuery),
     responses((status = 200, description = "The category", body = CategoryView), CategoryProblems))]
 pub(crate) async fn get_category(

@@ -24,8 +24,8 @@ const PAGE: usize = 500;
 const LONGEST_WAIT_SECONDS: u32 = 20;
 /// Interval at which a waiting request reads the feed, in addition to notifications.
 const POLL: Duration = Duration::from_secs(1);
-/// Shortest interval between two reads of all waiting requests together. It bounds the load of the database while other topics
-/// change all the time.
+/// Shortest interval between two reads of all waiting requests together. It bounds the load of the
+/// database while other topics change all the time.
 const READ_INTERVAL: Duration = Duration::from_millis(2);
 
 /// Kind of the changed resource.
@@ -34,7 +34,8 @@ const READ_INTERVAL: Duration = Duration::from_millis(2);
 pub(crate) enum Topic {
     /// Product with its variants and images; the key is its id.
     Product,
-    /// Stock level; the key is the SKU. Reservations are announced only if they change the level between enough, low and sold out.
+    /// Stock level; the key is the SKU. Reservations are announced only if they change the level
+    /// between enough, low and sold out.
     Stock,
     /// Image; the key is its id.
     Image,
@@ -46,13 +47,15 @@ pub(crate) enum Topic {
     Category,
     /// Stock that has become short, or shorter than it was; the key is the SKU.
     Shortage,
-    /// Quantity that can be offered; the key is the SKU. Changes are merged to about one a second, and are listed only on request.
+    /// Quantity that can be offered; the key is the SKU. Changes are merged to about one a second,
+    /// and are listed only on request.
     Quantity,
     /// Market, identified by its `key`. Any price in it may have changed.
     Market,
     /// Locale; the key is its tag. Any text or label in it may have changed.
     Locale,
-    /// Order; the key is the id of its reservation. Its confirmation is `created`. Changes are listed only on request.
+    /// Order; the key is the id of its reservation. Its confirmation is `created`. Changes are
+    /// listed only on request.
     Order,
 }
 
@@ -71,8 +74,9 @@ impl Topic {
         (stanchion_stock::ORDER_TOPIC, Self::Order),
     ];
 
-    /// Checks what a topic needs in addition to the scope of the route. The keys of stock, categories, markets and locales name things
-    /// that shoppers cannot see, and orders show how much the shop sells. Other ids reveal nothing.
+    /// Checks what a topic needs in addition to the scope of the route. The keys of stock,
+    /// categories, markets and locales name things that shoppers cannot see, and orders show how
+    /// much the shop sells. Other ids reveal nothing.
     fn authorize(self, caller: &Caller) -> Result<(), Problem> {
         let scope = match self {
             Self::Stock | Self::Shortage | Self::Quantity | Self::Order => Scope::StockRead,
@@ -116,16 +120,18 @@ pub(crate) struct ChangeView {
     #[schema(value_type = String, format = DateTime)]
     time: Timestamp,
     kind: ChangeKind,
-    /// For a product: its slug after the change, or before its deletion. Callers without `catalog:write` get it only if shoppers can open
-    /// it, or could until this change.
+    /// For a product: its slug after the change, or before its deletion. Callers without
+    /// `catalog:write` get it only if shoppers can open it, or could until this change.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     slug: Option<String>,
-    /// For a product whose slug has changed: the slug before. Callers without `catalog:write` get it only if shoppers could open it.
+    /// For a product whose slug has changed: the slug before. Callers without `catalog:write` get
+    /// it only if shoppers could open it.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     former_slug: Option<String>,
-    /// For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
+    /// For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if
+    /// none does.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     product_id: Option<Uuid>,
@@ -141,7 +147,8 @@ impl ChangeView {
 /// Page of changes.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct ChangePage {
-    /// Up to 500 changes. Changes with the same `key` are in commit order. The list is empty if nothing changed during the wait.
+    /// Up to 500 changes. Changes with the same `key` are in commit order. The list is empty if
+    /// nothing changed during the wait.
     items: Vec<ChangeView>,
     /// `after` for the next request. It is never `null`.
     next_cursor: String,
@@ -152,12 +159,13 @@ pub(crate) struct ChangePage {
 pub(crate) struct ChangesQuery {
     /// `next_cursor` of the previous response, or `now` for a cursor at the newest change
     after: String,
-    /// One or more topics; by default, all that the caller may read, except `order` and `quantity`. These two, `stock` and `shortage`
-    /// also require the scope `stock:read`. `category`, `market` and `locale` require `catalog:write`, and `job` requires credentials for
-    /// all queues.
+    /// One or more topics; by default, all that the caller may read, except `order` and `quantity`.
+    /// These two, `stock` and `shortage` also require the scope `stock:read`. `category`, `market`
+    /// and `locale` require `catalog:write`, and `job` requires credentials for all queues.
     #[serde(default)]
     topic: Vec<Topic>,
-    /// Maximum time to wait for a change; default 20. The response can be empty even before this time is over.
+    /// Maximum time to wait for a change; default 20. The response can be empty even before this
+    /// time is over.
     #[param(minimum = 0, maximum = 20)]
     wait_seconds: Option<u32>,
 }
@@ -177,8 +185,9 @@ impl QueryParameters for ChangesQuery {
 
 /// Get changes
 ///
-/// Waits until there is a change or the wait time is over. A client that keeps following `next_cursor` gets every committed change at least
-/// once. To copy the data, get a cursor with `after=now`, read the export, then read the changes since the cursor.
+/// Waits until there is a change or the wait time is over. A client that keeps following
+/// `next_cursor` gets every committed change at least once. To copy the data, get a cursor with
+/// `after=now`, read the export, then read the changes since the cursor.
 #[utoipa::path(get, path = "/v1/changes", tag = "changes",
     params(ChangesQuery),
     responses((status = 200, description = "Changes after the cursor", body = ChangePage), ChangeFeedProblems))]
@@ -300,8 +309,8 @@ impl Request {
         })
     }
 
-    /// Refuses a topic that the caller may not read, or selects all that it may. Orders and quantities would flood clients that do
-    /// not expect them.
+    /// Refuses a topic that the caller may not read, or selects all that it may. Orders and
+    /// quantities would flood clients that do not expect them.
     fn restrict(&mut self, caller: &Caller) -> Result<(), Problem> {
         for topic in &self.topics {
             topic.authorize(caller)?;
@@ -341,7 +350,8 @@ impl Request {
     }
 }
 
-/// Looks up the products of SKUs. The stock knows nothing about products, so its entries do not name them.
+/// Looks up the products of SKUs. The stock knows nothing about products, so its entries do not
+/// name them.
 async fn add_product_ids(storefront: &Storefront, items: &mut [ChangeView]) -> Result<(), Problem> {
     let skus: Vec<&str> = items.iter().filter_map(ChangeView::sku).collect();
     if skus.is_empty() {
@@ -355,7 +365,8 @@ async fn add_product_ids(storefront: &Storefront, items: &mut [ChangeView]) -> R
     Ok(())
 }
 
-/// Returns the ids of the changed products; `None` if there is an image, because its change does not name its product.
+/// Returns the ids of the changed products; `None` if there is an image, because its change does
+/// not name its product.
 fn products(items: &[ChangeView]) -> Option<Vec<Uuid>> {
     let id = |item: &ChangeView| match item.topic {
         Topic::Product => Some(item.key.parse().ok()),

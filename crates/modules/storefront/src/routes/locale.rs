@@ -5,8 +5,8 @@ use stanchion_shop::access::can_read_inactive;
 use stanchion_web::Problem;
 use stanchion_web::auth::Caller;
 
-/// Reads the requested locales from the database. These routes already hold a slot of the guard, and a load of the cache would wait for a
-/// second one.
+/// Reads the requested locales from the database. These routes already hold a slot of the guard,
+/// and a load of the cache would wait for a second one.
 pub(super) async fn read_fallbacks(
     catalog: &Catalog,
     tag: Option<&LanguageTag>,

@@ -35,22 +35,27 @@ pub(crate) struct SearchPage<'a> {
     items: Vec<SearchItem<'a>>,
     /// Number of items on all pages.
     total: usize,
-    /// Products that meet the filters but lack one of the words in `q`, or match less well than the items, for example only in their
-    /// description. They fill the first page up to `limit`, best first, and are not counted in `total` or the facets.
+    /// Products that meet the filters but lack one of the words in `q`, or match less well than the
+    /// items, for example only in their description. They fill the first page up to `limit`, best
+    /// first, and are not counted in `total` or the facets.
     similar: Vec<SearchItem<'a>>,
-    /// The requested category, for the heading of its page. It is missing if the request has several, or if it is not public.
+    /// The requested category, for the heading of its page. It is missing if the request has
+    /// several, or if it is not public.
     #[serde(skip_serializing_if = "Option::is_none")]
     category: Option<SearchedCategory<'a>>,
-    /// Each `category`, `attribute`, `slug` and `sku` of the request that no active product has, whatever the text and the other filters.
-    /// Also each `attribute_min` and `attribute_max` whose attribute has no numbers, and such conditions in `rule`.
+    /// Each `category`, `attribute`, `slug` and `sku` of the request that no active product has,
+    /// whatever the text and the other filters. Also each `attribute_min` and `attribute_max` whose
+    /// attribute has no numbers, and such conditions in `rule`.
     unmatched_filters: Vec<UnmatchedFilter>,
     /// The requested facets. One for an attribute that no match has is empty.
     facets: Vec<Facet<'a>>,
     /// Price range of all matches, ignoring `price_min` and `price_max`; `null` if nothing matches.
     price_range: Option<PriceRange>,
-    /// Words of `q` that look like typos, with the words that were used instead. Both are in lower case and without accents.
+    /// Words of `q` that look like typos, with the words that were used instead. Both are in lower
+    /// case and without accents.
     corrected_words: Vec<Correction<'a>>,
-    /// Words of `q` that were left out, because no product has all words. Small words such as `for` are optional, and are not listed.
+    /// Words of `q` that were left out, because no product has all words. Small words such as `for`
+    /// are optional, and are not listed.
     dropped_words: &'a [String],
     /// `cursor` for the next page; `null` on the last page.
     next_cursor: Option<String>,
@@ -73,7 +78,8 @@ struct SearchedCategory<'a> {
     ancestors: Vec<CategoryLink>,
 }
 
-/// An attribute's values among the matches. The filter on this attribute is ignored, so that a shopper can select more values.
+/// An attribute's values among the matches. The filter on this attribute is ignored, so that a
+/// shopper can select more values.
 #[derive(Serialize, ToSchema)]
 struct Facet<'a> {
     /// Name of the attribute or option, or `category`.
@@ -82,11 +88,13 @@ struct Facet<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     label: Option<&'a str>,
-    /// The 100 most common values and the selected ones. Sizes and numbers are in their natural order, and other values by count.
+    /// The 100 most common values and the selected ones. Sizes and numbers are in their natural
+    /// order, and other values by count.
     values: Vec<FacetValue<'a>>,
     /// Whether there are more than 100 values.
     truncated: bool,
-    /// The lowest number, if most of the values are numbers. Like `max`, it also covers the values beyond the first 100.
+    /// The lowest number, if most of the values are numbers. Like `max`, it also covers the values
+    /// beyond the first 100.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     min: Option<f64>,
@@ -99,7 +107,8 @@ struct Facet<'a> {
 /// A value of a facet.
 #[derive(Serialize, ToSchema)]
 struct FacetValue<'a> {
-    /// Value for the parameter `attribute` or `category`. Of several spellings such as `L` and `l`, it is the most common one.
+    /// Value for the parameter `attribute` or `category`. Of several spellings such as `L` and `l`,
+    /// it is the most common one.
     value: &'a str,
     /// Translation of the value or of a category's name, if the requested `locale` has one.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -132,11 +141,13 @@ struct Correction<'a> {
 
 /// Search the catalog
 ///
-/// Returns active products with a total and facets. A product matches if a single variant meets all filters. Search does not need the
-/// database, and reflects each change within a second. For callers with `catalog:write`, the request waits until the index has all changes.
-/// They also find drafts, archived products and disabled variants if they send `status` or `sku`.
+/// Returns active products with a total and facets. A product matches if a single variant meets all
+/// filters. Search does not need the database, and reflects each change within a second. For
+/// callers with `catalog:write`, the request waits until the index has all changes. They also find
+/// drafts, archived products and disabled variants if they send `status` or `sku`.
 ///
-/// A filter value that no active product has is not an error. It matches nothing, and is named in `unmatched_filters`.
+/// A filter value that no active product has is not an error. It matches nothing, and is named in
+/// `unmatched_filters`.
 #[utoipa::path(get, path = "/v1/search", tag = "catalog",
     params(
         ("q" = Option<String>, Query, description = "Search text. Typos are corrected, and words are dropped if no \
@@ -247,7 +258,8 @@ fn page<'a>(
         name: category_name(category, fallbacks).to_owned(),
         slug: category.slug.clone(),
     };
-    // A category without active products must look like one that does not exist, unless a rule makes it public.
+    // A category without active products must look like one that does not exist, unless a rule
+    // makes it public.
     let is_unmatched = categories.iter().any(|sent| {
         results
             .unmatched
@@ -300,7 +312,8 @@ fn facet<'a>(found: &'a Found, facet: &'a stanchion_search::Facet) -> Facet<'a> 
         let category = (facet.name == "category")
             .then(|| found.index.categories.get(&value.value))
             .flatten();
-        // A facet repeats any name and value that the caller sends, but the labels of unreleased goods are private.
+        // A facet repeats any name and value that the caller sends, but the labels of unreleased
+        // goods are private.
         let fallbacks = found
             .fallbacks
             .as_ref()

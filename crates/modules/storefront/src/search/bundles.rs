@@ -1,7 +1,8 @@
 //! The availability of bundles in the index.
 //!
-//! The feed announces that the tent is sold out, but not that the camping kit is, because a sale would have to lock all kits of a tent to
-//! find that out. So the indexer remembers the bundles of each component, and reads their components again when one of them changes.
+//! The feed announces that the tent is sold out, but not that the camping kit is, because a sale
+//! would have to lock all kits of a tent to find that out. So the indexer remembers the bundles of
+//! each component, and reads their components again when one of them changes.
 
 use std::collections::{BTreeSet, HashMap};
 

@@ -61,7 +61,8 @@ impl Categories {
         self.always_public.contains(key)
     }
 
-    /// Returns the rules by the key of their category. One that only a later release understands adds no products.
+    /// Returns the rules by the key of their category. One that only a later release understands
+    /// adds no products.
     pub(super) fn rules(&self) -> BTreeMap<String, Rule> {
         let mut rules = BTreeMap::new();
         for (key, (category, _)) in &self.by_key {
@@ -100,7 +101,8 @@ impl Categories {
         self.by_key.get(key_or_slug).or_else(by_slug)
     }
 
-    /// Finds the category of a query that has exactly one. Only such a query has a heading and featured products.
+    /// Finds the category of a query that has exactly one. Only such a query has a heading and
+    /// featured products.
     pub(crate) fn find_only(&self, requested: &BTreeSet<String>) -> Option<&(Category, Featured)> {
         self.find(requested.first().filter(|_| requested.len() == 1)?)
     }

@@ -8,7 +8,8 @@ use stanchion_shop::ShopError;
 
 use super::{Index, LiveIndex, Search};
 
-/// Longest wait for the index of a caller who requires the latest changes, and of one who only prefers them.
+/// Longest wait for the index of a caller who requires the latest changes, and of one who only
+/// prefers them.
 const REQUIRED_WAIT: Duration = Duration::from_secs(10);
 const PREFERRED_WAIT: Duration = Duration::from_secs(1);
 
@@ -110,7 +111,8 @@ impl Index {
     }
 }
 
-/// Waits for the changes that the caller needs. Returns `None` if one of them has retired the index.
+/// Waits for the changes that the caller needs. Returns `None` if one of them has retired the
+/// index.
 async fn catch_up(live: &LiveIndex, latest: Latest) -> Result<Option<Choice>, ShopError> {
     if let Some(timeout) = latest.timeout(live) {
         let caught_up = tokio::select! {

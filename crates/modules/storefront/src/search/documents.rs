@@ -20,10 +20,12 @@ pub(super) const LEVELS: [Availability; 4] = [
     Availability::Low,
     Availability::InStock,
 ];
-/// Status in the index of a disabled variant of an active product. Every other variant has its product's status.
+/// Status in the index of a disabled variant of an active product. Every other variant has its
+/// product's status.
 pub(crate) const DISABLED: &str = "disabled";
 
-/// A product in a search. Its `variant` is the best match, and its `price_range` covers the matching variants.
+/// A product in a search. Its `variant` is the best match, and its `price_range` covers the
+/// matching variants.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct SearchItem<'a> {
     #[serde(flatten)]

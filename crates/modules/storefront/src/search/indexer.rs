@@ -1,6 +1,7 @@
 //! The task that opens or builds the index, and applies the change feed to it.
 //!
-//! The index is a cache of the database. After a gap in the feed, damage or a panic it is built again, while the old one keeps serving.
+//! The index is a cache of the database. After a gap in the feed, damage or a panic it is built
+//! again, while the old one keeps serving.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -29,13 +30,16 @@ use crate::catalog_cache::{ALL, PURGE};
 
 /// Pause before a failed build is repeated.
 pub(super) const RETRY: Duration = Duration::from_secs(1);
-/// Interval at which the position is saved although no product has changed, so that it is still in the feed at the next start.
+/// Interval at which the position is saved although no product has changed, so that it is still in
+/// the feed at the next start.
 const SAVE_INTERVAL: Duration = Duration::from_mins(1);
-/// Shortest time between two builds because of failed searches, so that one harmful query cannot keep a CPU busy.
+/// Shortest time between two builds because of failed searches, so that one harmful query cannot
+/// keep a CPU busy.
 const DAMAGE_INTERVAL: Duration = Duration::from_secs(10);
 /// Number of changes, or of stock levels, that are read at once.
 const PAGE: usize = 5_000;
-/// Largest number of products that are read at once, and the size in bytes from which a read returns fewer.
+/// Largest number of products that are read at once, and the size in bytes from which a read
+/// returns fewer.
 const PRODUCTS: usize = 500;
 const PRODUCT_BYTES: usize = 8 << 20;
 /// Number of products between two log lines of a build.
@@ -52,7 +56,8 @@ enum Failure {
     Index(String),
     /// The index must be built for this reason.
     Outdated(&'static str),
-    /// The index must no longer be used, because its locale or one of its fallbacks has another status.
+    /// The index must no longer be used, because its locale or one of its fallbacks has another
+    /// status.
     Retired,
 }
 
@@ -122,7 +127,8 @@ pub(super) async fn run(search: &Arc<Inner>, live: &LiveIndex) {
     }
 }
 
-/// Reports the age of each index. It is a task of its own, so that it also shows an indexer that hangs.
+/// Reports the age of each index. It is a task of its own, so that it also shows an indexer that
+/// hangs.
 pub(super) async fn measure_lag(search: Arc<Inner>) {
     let report = |live: &LiveIndex| {
         let labels = live.metric_labels(&[("consumer", "search")]);
@@ -183,7 +189,8 @@ struct Indexer<'a> {
     /// Position in the feed at which the index was opened or built.
     start: ClientPosition,
     categories: Arc<Categories>,
-    /// Products of changed categories or labels. They stay here until their new state is committed, so that an error loses none.
+    /// Products of changed categories or labels. They stay here until their new state is committed,
+    /// so that an error loses none.
     outdated: BTreeSet<Uuid>,
     currency: String,
     markets: Markets,
@@ -198,7 +205,8 @@ struct Indexer<'a> {
 
 /// Drops the writer on a blocking thread, which a stopping process does not wait for.
 ///
-/// When its writer is dropped, tantivy first indexes all queued documents. During a build these are up to 10,000 products.
+/// When its writer is dropped, tantivy first indexes all queued documents. During a build these are
+/// up to 10,000 products.
 struct LastReference(Option<Arc<Mutex<Writer>>>);
 
 impl Drop for LastReference {
@@ -235,7 +243,8 @@ impl<'a> Indexer<'a> {
         let mut indexer = Self::new(search, live, locales, writer, position.clone());
         indexer.load_categories().await?;
         indexer.load_labels().await?;
-        // They are either reported again, or were repaired by hand while this server was not running.
+        // They are either reported again, or were repaired by hand while this server was not
+        // running.
         if !unreadable.is_empty() {
             indexer.replace(&unreadable).await?;
             indexer.commit(&position).await?;
@@ -355,7 +364,8 @@ impl<'a> Indexer<'a> {
         self.live.has_index()
     }
 
-    /// Writes a page of changes to the index. It can be repeated after an error, because it writes the current state of each product.
+    /// Writes a page of changes to the index. It can be repeated after an error, because it writes
+    /// the current state of each product.
     async fn write_changes(&mut self, page: &Page) -> Result<(), Failure> {
         let mut ids = BTreeSet::new();
         let mut levels = Vec::new();
@@ -388,7 +398,8 @@ impl<'a> Indexer<'a> {
         }
         let ids: Vec<_> = ids.union(&self.outdated).copied().collect();
         self.replace(&ids).await?;
-        // The products can be newer than this page, so their prices may be meant for a market that has just become private.
+        // The products can be newer than this page, so their prices may be meant for a market that
+        // has just become private.
         if has_markets || (!ids.is_empty() && self.has_outdated_market().await?) {
             self.load_markets().await?;
         }
@@ -434,15 +445,16 @@ impl<'a> Indexer<'a> {
         Ok(())
     }
 
-    /// Takes the currency from products that are being indexed. The feed does not announce a new currency, but it can change only while
-    /// the shop has no products.
+    /// Takes the currency from products that are being indexed. The feed does not announce a new
+    /// currency, but it can change only while the shop has no products.
     fn follow_currency(&mut self, products: &[Product]) {
         if let Some(product) = products.first() {
             product.currency().clone_into(&mut self.currency);
         }
     }
 
-    /// Loads the data that the index keeps only in memory. Changes that the feed repeats afterwards lead to the same state.
+    /// Loads the data that the index keeps only in memory. Changes that the feed repeats afterwards
+    /// lead to the same state.
     async fn load_side_data(&mut self) -> Result<(), Failure> {
         if let Some(currency) = self.search.shop.catalog().currency().await? {
             self.currency = currency;
@@ -527,7 +539,8 @@ impl<'a> Indexer<'a> {
         Ok(())
     }
 
-    /// Whether one of the known markets has changed. This also lets a new rate overtake a large import.
+    /// Whether one of the known markets has changed. This also lets a new rate overtake a large
+    /// import.
     async fn has_outdated_market(&self) -> Result<bool, Failure> {
         if self.markets.is_empty() {
             return Ok(false);
@@ -583,7 +596,8 @@ impl<'a> Indexer<'a> {
         .await
     }
 
-    /// Saves the index with its position in the feed, and with the ids of the unreadable products that it lacks.
+    /// Saves the index with its position in the feed, and with the ids of the unreadable products
+    /// that it lacks.
     async fn commit(&mut self, position: &ClientPosition) -> Result<(), Failure> {
         let cursor = self.search.shop.host().store.change_cursor(position);
         let unreadable = self.search.shop.catalog().known_unreadable();

@@ -15,7 +15,8 @@ use super::Index;
 
 /// Age from which an index counts as stale.
 const MAX_AGE: Duration = Duration::from_secs(1);
-/// Pause between two reads of the feed, unless a caller waits. The changes of this time share a commit.
+/// Pause between two reads of the feed, unless a caller waits. The changes of this time share a
+/// commit.
 const FEED_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The index of one language, through all its changes and builds.
@@ -113,7 +114,8 @@ impl LiveIndex {
         self.clock.monotonic().saturating_sub(state.read_at)
     }
 
-    /// Returns the age if it is more than a second: during an outage of the database, a large import or a new build.
+    /// Returns the age if it is more than a second: during an outage of the database, a large
+    /// import or a new build.
     pub(super) fn lag(&self) -> Option<Duration> {
         Some(self.age()).filter(|age| *age > MAX_AGE)
     }

@@ -1,7 +1,9 @@
-//! One index for each public locale, because stems, typos and the order of names depend on the language.
+//! One index for each public locale, because stems, typos and the order of names depend on the
+//! language.
 //!
-//! The original's indexer learns of locales from the feed, and starts a task for each. That task follows the feed by itself, so building
-//! the French index does not delay a new price in the German one.
+//! The original's indexer learns of locales from the feed, and starts a task for each. That task
+//! follows the feed by itself, so building the French index does not delay a new price in the
+//! German one.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -17,7 +19,8 @@ use super::{Inner, LiveIndex, indexer};
 
 /// Number of locales whose indexes are built at the same time. A build keeps about two CPUs busy.
 const MAX_BUILDS: usize = 1;
-/// Number of locales that read a batch at the same time. An import wakes all 16, which would otherwise take every connection.
+/// Number of locales that read a batch at the same time. An import wakes all 16, which would
+/// otherwise take every connection.
 const MAX_BATCHES: usize = 2;
 
 #[derive(Debug)]

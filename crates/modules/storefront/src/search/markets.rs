@@ -6,7 +6,8 @@ use std::sync::Arc;
 use stanchion_catalog::{Market, MarketEntry, Sale, ShopPrice, Variant};
 use stanchion_search::{Offer, OwnPrice};
 
-/// Returns a variant's own prices as they are now. When one of its sales starts or ends, the feed has it indexed again.
+/// Returns a variant's own prices as they are now. When one of its sales starts or ends, the feed
+/// has it indexed again.
 pub(super) fn own_prices(variant: &Variant) -> BTreeMap<String, OwnPrice> {
     let own_price = |entry: MarketEntry| OwnPrice {
         regular_price: entry.regular_price,

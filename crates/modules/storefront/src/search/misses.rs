@@ -1,4 +1,5 @@
-//! Counts the searches that found nothing or lost a word. A search only counts in memory, so it never waits for the database.
+//! Counts the searches that found nothing or lost a word. A search only counts in memory, so it
+//! never waits for the database.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -12,7 +13,8 @@ use super::{Inner, Search};
 
 /// Pause between two saves of the counts.
 const SAVE_INTERVAL: Duration = Duration::from_secs(5);
-/// Interval at which even the languages without new misses are saved, which deletes their expired texts.
+/// Interval at which even the languages without new misses are saved, which deletes their expired
+/// texts.
 const EXPIRY_INTERVAL: Duration = Duration::from_hours(1);
 /// Largest number of different texts of one language in one save.
 const MAX_TEXTS: usize = 200;
@@ -92,7 +94,8 @@ fn changes_direction(character: char) -> bool {
     matches!(character, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
-/// Saves the counts periodically, forever. Those of a failed save are lost, because repeating it could count them twice.
+/// Saves the counts periodically, forever. Those of a failed save are lost, because repeating it
+/// could count them twice.
 pub(super) async fn save(search: Arc<Inner>) {
     let shop = &search.shop;
     let mut since_expiry = Duration::ZERO;

@@ -1,7 +1,8 @@
 //! Tells a server without an index whether another one can answer the searches.
 //!
-//! A million variants take more than a minute to index. During a rolling update, the new server should get no traffic in that time, because
-//! the old ones serve everything. But if no server has an index, as after a restore, waiting would only stop the checkouts as well.
+//! A million variants take more than a minute to index. During a rolling update, the new server
+//! should get no traffic in that time, because the old ones serve everything. But if no server has
+//! an index, as after a restore, waiting would only stop the checkouts as well.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

@@ -10,7 +10,8 @@ use super::Search;
 const MAX_GROUPS: usize = 1_000;
 
 impl Search {
-    /// Replaces all synonyms of a language, and returns their new version. Each server learns of them from the change feed.
+    /// Replaces all synonyms of a language, and returns their new version. Each server learns of
+    /// them from the change feed.
     pub(crate) async fn put_synonyms(
         &self,
         locale: Option<&LanguageTag>,
@@ -26,9 +27,11 @@ impl Search {
     }
 }
 
-/// Reads the synonyms for an index. `fr-CH` also gets those of `fr`, and the original's if the shop's own texts are French too.
+/// Reads the synonyms for an index. `fr-CH` also gets those of `fr`, and the original's if the
+/// shop's own texts are French too.
 ///
-/// The search goes on without synonyms that were damaged by hand, and without an inherited group that would give a phrase too many.
+/// The search goes on without synonyms that were damaged by hand, and without an inherited group
+/// that would give a phrase too many.
 pub(super) async fn load(
     shop: &Shop,
     fallbacks: Option<&Fallbacks>,

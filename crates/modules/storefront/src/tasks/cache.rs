@@ -37,8 +37,8 @@ pub(crate) async fn start(
     Ok(())
 }
 
-/// Loads markets, locales and popular products before the server accepts requests, so that its first clients do not overload the
-/// database. An error does not prevent the start.
+/// Loads markets, locales and popular products before the server accepts requests, so that its
+/// first clients do not overload the database. An error does not prevent the start.
 async fn warm(cache: &CatalogCache, products: u32) {
     match tokio::time::timeout(MAX_WARMING, cache.warm(products)).await {
         Ok(Ok(0)) => {}

@@ -12,7 +12,8 @@ const INTERVAL: Duration = Duration::from_mins(10);
 /// Interval at which each server checks whether a recalculation is due.
 const CHECK_INTERVAL: Duration = Duration::from_mins(1);
 
-/// Recalculates the popularity at the interval, forever. If a server stops during a recalculation, the next one completes it.
+/// Recalculates the popularity at the interval, forever. If a server stops during a recalculation,
+/// the next one completes it.
 pub(crate) async fn maintain((store, catalog): (Store, Catalog)) {
     let mut ticks = tokio::time::interval(CHECK_INTERVAL);
     loop {

@@ -11,12 +11,15 @@ use stanchion_web::FailureLog;
 
 use crate::CatalogCache;
 
-/// Interval at which the known unreadable products are read again. Without any, the task sends no query.
+/// Interval at which the known unreadable products are read again. Without any, the task sends no
+/// query.
 const INTERVAL: Duration = Duration::from_secs(2);
 
-/// Counts the unreadable products that this server has met, and purges each one when it is found and when it is repaired.
+/// Counts the unreadable products that this server has met, and purges each one when it is found
+/// and when it is repaired.
 ///
-/// A manual change is not in the change feed. Without the purge, the caches and search indexes of all servers would keep the old state.
+/// A manual change is not in the change feed. Without the purge, the caches and search indexes of
+/// all servers would keep the old state.
 pub(crate) async fn watch((store, catalog): (Store, Catalog)) {
     let count = gauge!("stanchion_catalog_unreadable_products");
     let mut purged = BTreeSet::new();

@@ -7,10 +7,12 @@ use stanchion_limiter::{Fallback, Initial, Limit};
 use stanchion_limits_api::LimiterSection;
 use stanchion_limits_api::buckets::redis_config;
 
-/// Time after `SENTINEL FAILOVER` until the Sentinels make the old primary a replica. They wait for 8 s and for their next `INFO`.
+/// Time after `SENTINEL FAILOVER` until the Sentinels make the old primary a replica. They wait for
+/// 8 s and for their next `INFO`.
 const DEMOTION: Duration = Duration::from_secs(11);
 
-/// Describes the cost of each event, setting and limit in one line. `detection` is the time until a node counts as lost.
+/// Describes the cost of each event, setting and limit in one line. `detection` is the time until a
+/// node counts as lost.
 pub(super) fn costs(section: &LimiterSection, detection: Option<Duration>) -> Vec<String> {
     let config = redis_config(section);
     let quarantine = config.quarantine.unwrap_or_default();

@@ -32,7 +32,8 @@ struct Matrix {
     result: Vec<RangeSeries>,
 }
 
-/// Reads the known metrics of a period. Errors contain only the origin of the URL, because its other parts can be secret.
+/// Reads the known metrics of a period. Errors contain only the origin of the URL, because its
+/// other parts can be secret.
 pub(super) async fn read(url: &str, period: &Period) -> anyhow::Result<Metrics> {
     let url = url
         .parse()

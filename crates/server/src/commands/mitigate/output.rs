@@ -7,7 +7,8 @@ use serde_json::Value;
 use crate::commands::servers::Response;
 use crate::commands::{print, print_json, printable, table};
 
-/// Prints all responses with `lines`, or as JSON without it. The exit code is 1 if any server has failed.
+/// Prints all responses with `lines`, or as JSON without it. The exit code is 1 if any server has
+/// failed.
 pub(super) fn print_all(
     responses: &[Response],
     lines: Option<fn(&Value) -> Vec<String>>,

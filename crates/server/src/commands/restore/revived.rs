@@ -15,7 +15,8 @@ const AUTHOR: &str = "stanchion restore";
 const REVIVED: &str = include_str!("revived.sql");
 const REVOKE_KEYS: &str =
     "UPDATE stanchion_web_keys SET revoked_at_us = ?1 WHERE revoked_at_us IS NULL";
-/// A removed person keeps their account, which keeps them out, and so does a group's member, who needs no link.
+/// A removed person keeps their account, which keeps them out, and so does a group's member, who
+/// needs no link.
 const DELETE_PASSWORDS: &str = "UPDATE stanchion_web_people SET password_hash = NULL;
     UPDATE stanchion_web_people SET former_oidc_subject = coalesce(oidc_subject, former_oidc_subject), oidc_issuer = NULL, oidc_subject = NULL
     WHERE removed_at_us IS NULL AND role_group IS NULL";
@@ -30,7 +31,8 @@ const JOBS: &str = "SELECT id FROM stanchion_jobs_jobs WHERE kind <> ?1";
 pub(super) enum End {
     /// Revoke all API keys
     Keys,
-    /// Delete all passwords and unlink company accounts, so that each invited person needs a new link to sign in
+    /// Delete all passwords and unlink company accounts, so that each invited person needs a new
+    /// link to sign in
     Passwords,
     /// End the mitigations
     Mitigations,
@@ -38,7 +40,8 @@ pub(super) enum End {
     Reservations,
     /// Cancel the unfinished jobs, except those that render images
     Jobs,
-    /// Delete the schedules, which would keep running even if their API keys are revoked; schedules from the configuration start again
+    /// Delete the schedules, which would keep running even if their API keys are revoked; schedules
+    /// from the configuration start again
     Schedules,
     /// Cancel the unfinished bulk changes and undos
     Actions,
@@ -53,8 +56,8 @@ pub(super) struct Revived {
     pub(super) ended: bool,
 }
 
-/// Lists the state in the database of a backup, and ends the chosen kinds. The end is part of the restored data, so that no crash can
-/// separate the two.
+/// Lists the state in the database of a backup, and ends the chosen kinds. The end is part of the
+/// restored data, so that no crash can separate the two.
 pub(super) fn list_and_end(
     file: &Connection,
     ends: &[End],

@@ -1,4 +1,5 @@
--- State that takes effect again: its kind, a name or an id, and a description. ?1 is the current time.
+-- State that takes effect again: its kind, a name or an id, and a description. ?1 is the current
+-- time.
 WITH newest AS (
     SELECT entry, ends_at_us FROM stanchion_guard_entries AS e
     WHERE ends_at_us > ?1 AND NOT EXISTS (SELECT 1 FROM stanchion_guard_entries WHERE subject = e.subject AND id > e.id)

@@ -12,7 +12,8 @@ use tokio::process::Command;
 
 use crate::commands::Session;
 
-/// Starts worker processes with the configuration of their supervisor. They inherit its environment.
+/// Starts worker processes with the configuration of their supervisor. They inherit its
+/// environment.
 #[derive(Clone, Debug)]
 pub(super) struct Launcher {
     binary: PathBuf,
@@ -54,7 +55,8 @@ impl Launcher {
     }
 }
 
-/// Returns the address of a worker's metrics: the port of the supervisor plus `place` plus 1. Port 0 stays 0.
+/// Returns the address of a worker's metrics: the port of the supervisor plus `place` plus 1. Port
+/// 0 stays 0.
 fn worker_address(supervisor: SocketAddr, place: u32) -> io::Result<SocketAddr> {
     if supervisor.port() == 0 {
         return Ok(supervisor);

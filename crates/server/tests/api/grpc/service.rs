@@ -34,7 +34,8 @@ pub(super) struct Service {
     served: JoinHandle<Drained>,
 }
 
-/// Three requests per hour for each address, five for each user, and 100 postpaid words for each writer.
+/// Three requests per hour for each address, five for each user, and 100 postpaid words for each
+/// writer.
 pub(super) fn limits() -> Vec<Limit> {
     let hourly = |name, tokens| {
         let rate = Rate::new(tokens, Duration::from_secs(3_600));

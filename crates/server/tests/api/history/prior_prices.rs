@@ -211,7 +211,8 @@ pub(super) async fn move_sale_date(shop: &Shop, statement: &'static str) {
     assert!(shop.world.catalog.apply_sale_dates().await.unwrap() > 0);
 }
 
-/// Checks the `lowest_prior_price` of the variant `a` wherever it is shown, as soon as that place has the product's current version.
+/// Checks the `lowest_prior_price` of the variant `a` wherever it is shown, as soon as that place
+/// has the product's current version.
 async fn assert_shown(shop: &Shop, expected: &Value) {
     let details = shop.get("/v1/products?sku=a&details=true").await;
     let stored = &details["items"][0];

@@ -25,7 +25,8 @@ on_both_databases! {
     an_edit_names_its_fields_and_is_not_undone_while_its_quantity_stays
 }
 
-/// Returns whether an action is completely undone, and the same for its entries in the histories of `a` and `b`.
+/// Returns whether an action is completely undone, and the same for its entries in the histories of
+/// `a` and `b`.
 async fn marks(shop: &Shop, action: &Value) -> Value {
     let mut marks = Vec::new();
     for (path, id) in [

@@ -209,7 +209,8 @@ async fn a_schedule_whose_key_was_removed_is_stored_without_the_field(client: Cl
     assert_eq!(put(json!({"concurrency": null})).await, job);
 }
 
-/// The guide's recipe. Each order is edited while its first job copies the old version, and that copy is the slow one.
+/// The guide's recipe. Each order is edited while its first job copies the old version, and that
+/// copy is the slow one.
 async fn the_erp_ends_with_the_newest_version_of_every_order(client: Client) {
     const ORDERS: usize = 40;
     let shop = RefCell::new([0; ORDERS]);

@@ -9,7 +9,8 @@ use crate::world::assert_problems;
 on_both_databases! { each_error_has_its_status_and_problem_type }
 
 async fn each_error_has_its_status_and_problem_type(client: Client) {
-    // Two attempts of one job. The worker gives the first back, so that the job is not suspected of a crash.
+    // Two attempts of one job. The worker gives the first back, so that the job is not suspected of
+    // a crash.
     let first = client.running(json!({})).await;
     let given_back = client.fail(&first, &json!({"reason": "given_back"})).await;
     assert_eq!(given_back["state"], "waiting");

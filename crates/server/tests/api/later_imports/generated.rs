@@ -167,7 +167,8 @@ async fn check(header: &str, identifying: usize, product: Generator) {
             }
             let subset = file(header, &products, &columns);
             let rejection = rejection(&shop, &subset).await;
-            // Without prices the file is a list, which fails for a quantity that the whole export did not count.
+            // Without prices the file is a list, which fails for a quantity that the whole export
+            // did not count.
             let mut prices = ["Variant Price", "Regular price"]
                 .into_iter()
                 .filter_map(header_at);

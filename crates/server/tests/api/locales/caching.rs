@@ -83,7 +83,8 @@ async fn a_cached_page_serves_every_locale_during_an_outage() {
     };
     let shop = tent_shop(start().await).await;
     put_locale(&shop, "it", json!({})).await;
-    // The first server has learned of the locales from the feed, and this one at its start. No one has asked either for a locale.
+    // The first server has learned of the locales from the feed, and this one at its start. No one
+    // has asked either for a locale.
     let second = start().await;
     let status = async |world: &World| header(&world.visit(TENT).fetch().await, "cache-status");
     let is_shared = async || {

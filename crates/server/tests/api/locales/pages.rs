@@ -59,7 +59,8 @@ pub(super) async fn translate(shop: &Shop, path: &str, tag: &str, texts: Value) 
         .await;
 }
 
-/// Returns the marker, the tent's name and its category's name, after checking that all routes agree on them.
+/// Returns the marker, the tent's name and its category's name, after checking that all routes
+/// agree on them.
 async fn read_names(shop: &Shop, key: Option<&str>, tag: &str) -> Value {
     let get = async |path: String| {
         let request = match key {

@@ -48,7 +48,8 @@ async fn add_secrets(shop: &Shop) {
     put_locale(shop, "fr", json!({"labels": labels})).await;
 }
 
-/// Lists a path for each `GET` route of the API, and further ones for the parameters that change what a route returns.
+/// Lists a path for each `GET` route of the API, and further ones for the parameters that change
+/// what a route returns.
 async fn paths(world: &World, editor: &str, cursor: &str) -> Vec<String> {
     let actions = world.get_as(editor, "/v1/actions").fetch().ok().await;
     let action = format!("actions/{}", id_of(&actions["items"][0]));

@@ -1,4 +1,5 @@
-//! Whatever clients read and write, no original is replaced with a translation, and no translation changes unless a write names it.
+//! Whatever clients read and write, no original is replaced with a translation, and no translation
+//! changes unless a write names it.
 
 #![expect(clippy::print_stdout, reason = "a failed run shows its steps")]
 

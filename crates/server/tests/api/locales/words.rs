@@ -97,7 +97,8 @@ async fn each_language_has_its_own_words_and_alphabet(world: World) {
     )
     .await;
 
-    // A SKU, a brand that the German name has lost, one that is a German article, and an untranslated product.
+    // A SKU, a brand that the German name has lost, one that is a German article, and an
+    // untranslated product.
     for (text, sku) in [
         ("g-1", "G-1"),
         ("turner", "A-1"),

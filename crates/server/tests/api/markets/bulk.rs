@@ -19,8 +19,8 @@ on_both_databases! {
     invalid_changes_leave_the_markets_as_they_are
 }
 
-/// Creates the products `a` and `b` for 20.00 EUR, and returns their ids. Only `a` has its own prices. `b` costs 3,200 yen, and has no
-/// price in the US.
+/// Creates the products `a` and `b` for 20.00 EUR, and returns their ids. Only `a` has its own
+/// prices. `b` costs 3,200 yen, and has no price in the US.
 pub(super) async fn open_markets(shop: &Shop) -> Value {
     let own = shop.create("a", json!({"regular_price": 2000})).await;
     let converted = shop.create("b", json!({"regular_price": 2000})).await;
@@ -185,7 +185,8 @@ async fn a_preview_names_the_prices_that_a_sale_raises_at_once(shop: Shop) {
         let operation = merged(json!({"type": "start_sale"}), &fields);
         json!({"operation": operation, "product_ids": ids})
     };
-    // Both products now cost 10.00 EUR. In Japan, `a` has its own sale at 3,900 yen, and `b` costs 1,600.
+    // Both products now cost 10.00 EUR. In Japan, `a` has its own sale at 3,900 yen, and `b` costs
+    // 1,600.
     shop.run(sale(json!({"basis_points": 5000}))).await;
     let later = "2090-01-01T00:00:00Z";
     for (fields, expected, example) in [

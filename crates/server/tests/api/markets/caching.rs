@@ -85,7 +85,8 @@ async fn a_cached_page_serves_every_market_during_an_outage() {
         json!({"currency": "EUR", "status": "private"}),
     )
     .await;
-    // The first server has learned of the markets from the feed, and this one at its start. No one has asked either for a market.
+    // The first server has learned of the markets from the feed, and this one at its start. No one
+    // has asked either for a market.
     let second = start().await;
     let status = async |world: &World| header(&world.visit(SHIRT).fetch().await, "cache-status");
     let is_shared = async || {

@@ -22,7 +22,8 @@ pub(super) const SHIRT: &str = "/v1/products/shirt";
 pub(super) const SWISS_SHIRT: &str = "/v1/products/shirt?market=ch";
 const CART: &str = "/v1/availability?sku=S&sku=M&sku=L";
 
-/// Sells a shirt in the base currency, S and M in Switzerland at a rate, and M in the US at its own price. Only L is in stock.
+/// Sells a shirt in the base currency, S and M in Switzerland at a rate, and M in the US at its own
+/// price. Only L is in stock.
 pub(super) async fn shirt_shop(world: World) -> Shop {
     let shop = Shop::with_scopes(world, &[Scope::CatalogWrite]).await;
     let variants = ["S", "M", "L"].map(|size| {

@@ -39,7 +39,8 @@ async fn put_swiss_market(shop: &Shop, rate: &str, follows_sales: bool) {
     put_market(shop, "ch", fields).await;
 }
 
-/// Moves the recorded times into the past. The cache and the index notice that only with the next change of each product and market.
+/// Moves the recorded times into the past. The cache and the index notice that only with the next
+/// change of each product and market.
 async fn pass_days(shop: &Shop, days: u64) {
     for statement in [
         "UPDATE stanchion_catalog.variants SET created_at = created_at - $1, updated_at = updated_at - $1",

@@ -154,7 +154,8 @@ impl Wholesaler {
         }
     }
 
-    /// Lists a path for each `GET` route of the API, and further ones for the parameters that change what a route returns.
+    /// Lists a path for each `GET` route of the API, and further ones for the parameters that
+    /// change what a route returns.
     async fn paths(&self) -> Vec<String> {
         let world = &self.shop.world;
         let editor = &self.shop.key;

@@ -67,8 +67,8 @@ async fn a_failed_sign_in_does_not_reveal_whether_the_account_exists() {
         .await;
 }
 
-/// Repeats an attempt while it gets 503, which checks no password. That happens if the queue is full, and if the limiter's database takes
-/// more than a second on a busy machine.
+/// Repeats an attempt while it gets 503, which checks no password. That happens if the queue is
+/// full, and if the limiter's database takes more than a second on a busy machine.
 async fn decided_status_from(host: u8, request: RequestBuilder) -> u16 {
     let status = Cell::new(503);
     eventually("the attempt is decided", 6 * SOON, || async {

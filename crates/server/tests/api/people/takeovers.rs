@@ -32,7 +32,8 @@ fn secret(created: &Value) -> String {
     created["key"].as_str().unwrap().to_owned()
 }
 
-/// What an owner has kept: an API key, its child and its grandchild, and an invitation from the last one.
+/// What an owner has kept: an API key, its child and its grandchild, and an invitation from the
+/// last one.
 struct Kept {
     keys: Vec<String>,
     invitation: Value,

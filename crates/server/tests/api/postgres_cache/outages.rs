@@ -183,7 +183,8 @@ async fn a_failed_lookup_of_a_sku_leaves_no_page_outdated() {
     let server = &cluster.servers[0];
     status_of(server, &cluster.path).await;
     assert!(cluster.missing(&[&cluster.path]).await.is_empty());
-    // The cache's lookup needs this column. So do real changes of stock, so the test appends an entry itself.
+    // The cache's lookup needs this column. So do real changes of stock, so the test appends an
+    // entry itself.
     let rename = |from: &str, to: &str| {
         format!("ALTER TABLE stanchion_stock.stock RENAME bundle_count{from} TO bundle_count{to}")
     };

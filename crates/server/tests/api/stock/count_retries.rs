@@ -56,7 +56,8 @@ async fn a_retried_count_does_not_bring_back_shipped_units(world: World) {
 async fn the_retry_of_a_broken_stream_applies_the_rest_as_of_the_first_attempt(world: World) {
     let shop = stock_shop(world).await;
     shop.receive("VASE", 4).await;
-    // One transaction of counts, and more bytes than the server compares. The rejected line makes the response begin.
+    // One transaction of counts, and more bytes than the server compares. The rejected line makes
+    // the response begin.
     let start = line("LAMP", 12).repeat(COUNT_CHUNK) + &" ".repeat(300_000) + "\n";
     let sent = Ok::<_, std::io::Error>(start.clone() + "nonsense\n");
     let unfinished = stream::iter([sent]).chain(stream::pending());

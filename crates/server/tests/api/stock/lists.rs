@@ -173,7 +173,8 @@ async fn sizes_keep_their_order_across_pages(world: World) {
     assert_eq!(skus, ["B-S", "B-M", "B-L", "A-S", "A-M", "A-L"]);
 }
 
-/// Spreads two products over two locations, stops counting the third, and adds bundles of different sizes.
+/// Spreads two products over two locations, stops counting the third, and adds bundles of different
+/// sizes.
 async fn fill_locations(shop: &Shop) {
     shop.send(Method::PUT, "/v1/locations/1-b", json!({"name": "Berlin"}))
         .created()

@@ -1,4 +1,5 @@
-//! What shoppers and other channels are offered: safety stock, preorders, and availability at a location.
+//! What shoppers and other channels are offered: safety stock, preorders, and availability at a
+//! location.
 
 use std::time::Duration;
 

@@ -45,7 +45,8 @@ impl Seen {
             .await
     }
 
-    /// Takes a step and retries it, as a client does that has lost the response. Returns the reservation.
+    /// Takes a step and retries it, as a client does that has lost the response. Returns the
+    /// reservation.
     async fn step(&mut self, shop: &Shop, action: &str, body: &Value) -> Value {
         let key = self.tag.replace('"', "");
         let first = self.send(shop, action, &key, body).ok().await;

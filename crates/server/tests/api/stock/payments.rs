@@ -1,7 +1,8 @@
 //! The guide "Take a payment", followed by a backend whose requests are repeated.
 //!
-//! Customers reload the checkout, and providers deliver webhooks twice, sometimes days apart. So each event of a story is repeated at
-//! each later moment, and the story must still end in the same way.
+//! Customers reload the checkout, and providers deliver webhooks twice, sometimes days apart. So
+//! each event of a story is repeated at each later moment, and the story must still end in the same
+//! way.
 
 mod backend;
 mod refunds;
@@ -25,10 +26,12 @@ on_both_databases! {
     giving_up_carts_with_release_loses_orders_and_takes_payments_for_released_carts
 }
 
-/// Something that happens to a cart with one of a shop's two kettles. A letter names a payment session.
+/// Something that happens to a cart with one of a shop's two kettles. A letter names a payment
+/// session.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Event {
-    /// The customer opens the checkout. A repeat can open another session, which expires at the end of the story.
+    /// The customer opens the checkout. A repeat can open another session, which expires at the end
+    /// of the story.
     Checkout(char),
     Paid(char),
     /// A bank transfer is on its way.

@@ -117,7 +117,8 @@ async fn a_refused_reservation_changes_nothing(world: World) {
     assert_eq!(shop.quantities("LAMP").await, (3, 0, 3));
 }
 
-/// Reads everything that a refused request must leave as it was. A row's version counts its movements.
+/// Reads everything that a refused request must leave as it was. A row's version counts its
+/// movements.
 async fn snapshot(shop: &Shop) -> Vec<Value> {
     let mut lists = Vec::new();
     for list in ["stock", "reservations", "locations", "products"] {
@@ -130,8 +131,8 @@ fn lamps(quantity: i64) -> Value {
     json!({"lines": one_line("LAMP", quantity)})
 }
 
-/// Returns an order for four lamps, of which two have shipped. Berlin's only lamp is allocated to another order, and Paris has lost the
-/// vase of a third one.
+/// Returns an order for four lamps, of which two have shipped. Berlin's only lamp is allocated to
+/// another order, and Paris has lost the vase of a third one.
 async fn open_orders(shop: &Shop) -> String {
     for (code, sellable) in [("berlin", true), ("paris", true), ("damaged", false)] {
         shop.create_location(code, sellable).await;

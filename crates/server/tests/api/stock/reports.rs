@@ -199,7 +199,8 @@ async fn bundles_and_untracked_variants_count_and_a_rename_keeps_the_sales(world
     catch_up(&shop).await;
     shop.create_order("LAMP", 1).await;
 
-    // The first order is counted under the old SKU, and then changes. The second one is counted only after two renames.
+    // The first order is counted under the old SKU, and then changes. The second one is counted
+    // only after two renames.
     shop.edit_product("LAMP", json!({"sku": "LAMP-2"}))
         .ok()
         .await;
@@ -320,7 +321,8 @@ async fn the_totals_follow_the_time_zone_and_outlive_the_retention(world: World)
     set_time_zone(&shop, "Etc/GMT-14").await;
     assert_eq!(busy_days().await, west);
 
-    // Even without a ledger, a sale of today is spread over the weeks in which the lamp was on sale.
+    // Even without a ledger, a sale of today is spread over the weeks in which the lamp was on
+    // sale.
     shop.execute("DELETE FROM stanchion_stock.times_on_sale")
         .await;
     shop.create_order("LAMP", 6).await;

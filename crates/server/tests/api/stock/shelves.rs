@@ -1,4 +1,5 @@
-//! Everyday reports from a warehouse, after each of which the shop must sell exactly what is on its shelves.
+//! Everyday reports from a warehouse, after each of which the shop must sell exactly what is on its
+//! shelves.
 
 use reqwest::Method;
 use serde_json::{Value, json};

@@ -77,8 +77,8 @@ impl Shop {
         undo
     }
 
-    /// Checks all routes that show the availability of a product, whose slug is its SKU in lowercase. The cache and the search index
-    /// follow the stock through the change feed.
+    /// Checks all routes that show the availability of a product, whose slug is its SKU in
+    /// lowercase. The cache and the search index follow the stock through the change feed.
     pub(super) async fn assert_availability(&self, sku: &str, level: &str) {
         let in_stock = level != "sold_out";
         for path in [
@@ -131,7 +131,8 @@ impl Shop {
             .collect()
     }
 
-    /// Sends `confirm`, `fulfill` or `release` for the whole reservation at `path`. Only `fulfill` gets an idempotency key.
+    /// Sends `confirm`, `fulfill` or `release` for the whole reservation at `path`. Only `fulfill`
+    /// gets an idempotency key.
     pub(super) async fn settle(&self, path: &str, action: &str) -> Response {
         let path = format!("{path}/{action}");
         let key = (action == "fulfill").then_some(&*path);

@@ -1,5 +1,5 @@
--- Creates :skus SKUs with 100 movements each: one delivery, then 39 reservations of two units, alternately shipped and
--- released, and one reservation that stays held.
+-- Creates :skus SKUs with 100 movements each: one delivery, then 39 reservations of two units,
+-- alternately shipped and released, and one reservation that stays held.
 INSERT INTO stanchion_stock.stock (sku, on_hand, reserved, version, updated_at)
 SELECT 'S-' || s, 960, 2, 100, now() FROM generate_series(1, :skus) AS s;
 INSERT INTO stanchion_stock.reservations (id, state, lines, created_at, expires_at, settled_at)

@@ -40,7 +40,8 @@ impl Meter {
         let started = clock.monotonic();
         let peak = Cell::new(0);
         let postgres_peak = Cell::new(0);
-        // Whether the kernel hands out huge pages depends on the machine and the moment, and changes the peak by about 16 MiB.
+        // Whether the kernel hands out huge pages depends on the machine and the moment, and
+        // changes the peak by about 16 MiB.
         let running = process.env("MIMALLOC_ALLOW_THP", "0").start();
         let pid = running.pid();
         let watched = eventually("the audit ends", DEADLINE, || async {

@@ -7,7 +7,8 @@ use super::{SHOP, name, process, serve, start};
 use crate::process::succeed;
 use crate::site::Site;
 
-/// Uses a token of a quota and of a durable limit in `SHOP`, and again after each move to one of these databases.
+/// Uses a token of a quota and of a durable limit in `SHOP`, and again after each move to one of
+/// these databases.
 async fn used_tokens_move_to(databases: &[&str]) {
     let site = Site::on_sqlite().await;
     let directory = site.path();

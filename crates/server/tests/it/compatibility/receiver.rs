@@ -13,7 +13,8 @@ type Events = Arc<Mutex<Vec<Value>>>;
 
 /// Starts a receiver that runs until the test ends, and returns its URL.
 ///
-/// `POST /events` keeps an event, and `GET /events` lists them. `POST /reject/TYPE` rejects one type and discards the others.
+/// `POST /events` keeps an event, and `GET /events` lists them. `POST /reject/TYPE` rejects one
+/// type and discards the others.
 pub(super) async fn start() -> String {
     let router = Router::new()
         .route("/events", get(list).post(keep))

@@ -45,7 +45,8 @@ impl Release {
         releases
     }
 
-    /// Returns the release from which users upgrade to this build. The first release has only itself.
+    /// Returns the release from which users upgrade to this build. The first release has only
+    /// itself.
     pub(super) fn previous() -> Self {
         let mut releases = Self::all();
         if releases.len() > 1 {
@@ -80,8 +81,9 @@ impl Release {
             .args(["checkout", "--quiet", &self.commit])
             .current_dir(tree));
 
-        // `--examples` selects the features of the tests, so that it can reuse their dependencies. It compiles those again
-        // whose version or profile has changed since the release, which for 0.3.0 is most of them.
+        // `--examples` selects the features of the tests, so that it can reuse their dependencies.
+        // It compiles those again whose version or profile has changed since the release, which for
+        // 0.3.0 is most of them.
         let mut cargo = Command::new(env!("CARGO"));
         cargo.args([
             "build",
@@ -95,7 +97,8 @@ impl Release {
             kept.parent().expect("the build directory"),
         );
         cargo.env("CARGO_TARGET_DIR", tree.join("target"));
-        // With a wrapper, our own crates get other file names, so the release's cannot replace those of this commit.
+        // With a wrapper, our own crates get other file names, so the release's cannot replace
+        // those of this commit.
         cargo.env("RUSTC_WORKSPACE_WRAPPER", "env");
         // Cargo has set these for this test. Build scripts that watch them would run again.
         for (name, _) in std::env::vars() {

@@ -85,7 +85,8 @@ async fn slow_an_upgrade_and_a_rollback_on_sqlite_lose_no_write() {
     assert!(fleet.retries.get() > 0, "no request has met a restart");
 }
 
-/// Returns the previous release and this build, unless `STANCHION_OLD_BINARY` and `STANCHION_NEW_BINARY` replace them.
+/// Returns the previous release and this build, unless `STANCHION_OLD_BINARY` and
+/// `STANCHION_NEW_BINARY` replace them.
 fn binaries() -> [PathBuf; 2] {
     let given = |name: &str| std::env::var_os(name).map(in_repository);
     [
@@ -101,7 +102,8 @@ struct Order {
     job: String,
 }
 
-/// Servers behind a load balancer. Each request holds a read lock, so the write lock drains a server.
+/// Servers behind a load balancer. Each request holds a read lock, so the write lock drains a
+/// server.
 struct Fleet {
     shop: SampleShop,
     servers: Vec<RwLock<Server>>,
@@ -164,7 +166,8 @@ impl Fleet {
         self.servers[(turn + 1) % size].read().await
     }
 
-    /// Sends a request, which must succeed. Only a single server may fail to respond, and then gets the same request again.
+    /// Sends a request, which must succeed. Only a single server may fail to respond, and then gets
+    /// the same request again.
     async fn send(&self, method: Method, path: &str, body: Value) -> Value {
         let turn = self.requests.replace(self.requests.get() + 1);
         let attempt = || async {
@@ -209,7 +212,8 @@ impl Fleet {
         self.wait_for_orders().await;
     }
 
-    /// Replaces the only server while the customers' requests are still arriving. The next one migrates by itself.
+    /// Replaces the only server while the customers' requests are still arriving. The next one
+    /// migrates by itself.
     async fn restart(&self, binary: &Path) {
         let server = self.first().await;
         stop(&server).await;
@@ -227,7 +231,8 @@ impl Fleet {
         .await;
     }
 
-    /// Calls every route: fills the sample shop through one server, and finishes its work through another or the same one.
+    /// Calls every route: fills the sample shop through one server, and finishes its work through
+    /// another or the same one.
     async fn hand_over(&self, round: u8, from: usize, to: usize) {
         let from = self.servers[from].read().await;
         let to = self.servers[to].read().await;
@@ -287,7 +292,8 @@ impl Fleet {
             let job = server.get(&format!("/v1/jobs/{}", order.job)).await;
             assert_eq!(job["state"], "waiting");
         }
-        // The old release must park the jobs that only the new one can run. The scripts discard their own dead letters.
+        // The old release must park the jobs that only the new one can run. The scripts discard
+        // their own dead letters.
         assert_eq!(server.get("/v1/jobs?state=dead").await["items"], json!([]));
         eprintln!("queues: {}", server.get("/v1/queues").await);
 

@@ -107,7 +107,8 @@ impl Exchange {
         }
     }
 
-    /// Returns the captured values, or else the unexpected response. An internal error is never worth waiting out, so it panics.
+    /// Returns the captured values, or else the unexpected response. An internal error is never
+    /// worth waiting out, so it panics.
     async fn send(&self) -> Result<Variables, String> {
         let request = self.request.try_clone().expect("the body is in memory");
         let response = request.fetch().await;
@@ -156,7 +157,8 @@ pub(super) fn split_word(text: &str) -> (&str, &str) {
     text.split_once(char::is_whitespace).unwrap_or((text, ""))
 }
 
-/// Returns the values at the pattern's `"?name"` and `"prefix?name"` strings, or `None` if `value` lacks a part of the pattern.
+/// Returns the values at the pattern's `"?name"` and `"prefix?name"` strings, or `None` if `value`
+/// lacks a part of the pattern.
 fn capture(pattern: &Value, value: &Value) -> Option<Variables> {
     let mut captured = Variables::new();
     match pattern {

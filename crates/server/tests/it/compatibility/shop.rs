@@ -67,7 +67,8 @@ impl SampleShop {
         new_key(self.command(), &scopes.trim().replace('\n', ",")).await
     }
 
-    /// Adds data and unfinished work whose names end with `round`, and returns the variables for `finish.txt`.
+    /// Adds data and unfinished work whose names end with `round`, and returns the variables for
+    /// `finish.txt`.
     pub(super) async fn fill(&self, server: &Server, round: u8) -> Variables {
         let event = json!({"type": "category.updated", "subject": format!("camping-{round}")});
         let mut variables = Variables::from([

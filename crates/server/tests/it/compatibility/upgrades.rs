@@ -52,7 +52,8 @@ async fn the_sqlite_database_of_every_release_is_upgraded() {
     for release in releases() {
         let shop = open(Site::new(), &release).await;
         copy(&release.path("sqlite"), shop.site.path());
-        // The waiting events are long past their retention, unlike those of a shop that ran until its upgrade.
+        // The waiting events are long past their retention, unlike those of a shop that ran until
+        // its upgrade.
         let keep_feed = "CREATE TRIGGER keep_feed BEFORE DELETE ON stanchion_store_feed BEGIN SELECT RAISE(IGNORE); END";
         shop.site.execute(keep_feed).await;
         finish(&shop, &release.shops["sqlite"], Feed::Continued).await;
@@ -101,13 +102,15 @@ async fn restore(site: Site, release: &Release, source: &str) {
     finish(&shop, &release.shops[source], Feed::Restarted).await;
 }
 
-/// Returns a shop with the binary of this commit, but the configuration and the requests of the release.
+/// Returns a shop with the binary of this commit, but the configuration and the requests of the
+/// release.
 async fn open(site: Site, release: &Release) -> SampleShop {
     eprintln!("release {}", release.version);
     SampleShop::new(site, Path::new(binary_path()), release.path("")).await
 }
 
-/// The state of the change feed, which decides whether a webhook gets its waiting events or `feed.gap`.
+/// The state of the change feed, which decides whether a webhook gets its waiting events or
+/// `feed.gap`.
 #[derive(Clone, Copy, PartialEq)]
 enum Feed {
     Continued,

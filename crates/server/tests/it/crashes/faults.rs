@@ -1,4 +1,5 @@
-//! Faults of the servers and of their connections to PostgreSQL, planned from a seed that is printed.
+//! Faults of the servers and of their connections to PostgreSQL, planned from a seed that is
+//! printed.
 
 use std::time::Duration;
 
@@ -37,7 +38,8 @@ const LOSSES: [Fault; 6] = [
 ];
 /// Maximum traffic between an acknowledgement and the fault that follows, a few batches.
 const MAX_DELAY_BYTES: u64 = 30_000;
-/// Minimum and maximum duration of a connection fault: below and above the timeout of a server for a connection.
+/// Minimum and maximum duration of a connection fault: below and above the timeout of a server for
+/// a connection.
 const OUTAGE_MS: (u64, u64) = (20, 700);
 /// Timeout of the servers for a connection or a lock.
 pub(super) const ACQUIRE_TIMEOUT_MS: &str = "400";

@@ -93,7 +93,8 @@ impl ServerPair {
         unreachable!("the number of attempts is unlimited")
     }
 
-    /// Sends a request once, and returns the status and the last line of its response, if there is one.
+    /// Sends a request once, and returns the status and the last line of its response, if there is
+    /// one.
     pub(super) async fn attempt(
         &self,
         server: usize,
@@ -132,7 +133,8 @@ impl ServerPair {
 
     /// Runs the clients and injects the faults, each after a number of acknowledged reservations.
     ///
-    /// Stops the servers, and returns all acknowledged reservations. Some of them follow the last fault.
+    /// Stops the servers, and returns all acknowledged reservations. Some of them follow the last
+    /// fault.
     pub(super) async fn under_faults<Fut>(
         self: &Arc<Self>,
         acknowledged_between: &[usize],
@@ -154,7 +156,8 @@ impl ServerPair {
         let after_last_fault = small_or_large(20, 60);
         acknowledge(&mut acknowledgements, after_last_fault, &mut history).await;
         acknowledgements.close();
-        // Clients stop after their next reservation. Those that are already in the channel count too.
+        // Clients stop after their next reservation. Those that are already in the channel count
+        // too.
         while let Some(one) = acknowledgements.recv().await {
             history.push(one);
         }
@@ -181,7 +184,8 @@ impl ServerPair {
     }
 }
 
-/// Checks that each acknowledged reservation is stored, that no key has two, and that each has a request.
+/// Checks that each acknowledged reservation is stored, that no key has two, and that each has a
+/// request.
 fn check_history(
     attempted: &BTreeSet<String>,
     history: &Acknowledged,

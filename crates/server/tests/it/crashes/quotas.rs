@@ -58,7 +58,8 @@ impl Storm {
         None
     }
 
-    /// Checks until the quota is exhausted. Every third token is returned twice, through both servers.
+    /// Checks until the quota is exhausted. Every third token is returned twice, through both
+    /// servers.
     async fn use_up(&self, mut server: usize) {
         let check = json!({"limit": "plan", "key": "ada", "receipt": true});
         for attempt in 0.. {
@@ -97,7 +98,8 @@ async fn survive_kills(site: Site) {
     let bucket = "/v1/limits/plan/bucket?key=ada";
 
     let rounds: u64 = small_or_large(2, 4);
-    // The quota grows by this number of tokens in each round. A server is killed when half of them are gone.
+    // The quota grows by this number of tokens in each round. A server is killed when half of them
+    // are gone.
     let step = small_or_large(50, 100);
     for round in 1..=rounds {
         let allowance = round * step;

@@ -1,7 +1,8 @@
-//! Carts, orders, returns, bundles, transfers and counts at once, on two servers that are killed in turn.
+//! Carts, orders, returns, bundles, transfers and counts at once, on two servers that are killed in
+//! turn.
 //!
-//! The clients compute every location's units from the responses that they get, and the servers must end with the same numbers. Stock is
-//! scarce, so that most carts compete for the last units.
+//! The clients compute every location's units from the responses that they get, and the servers
+//! must end with the same numbers. Stock is scarce, so that most carts compete for the last units.
 
 mod client;
 mod ledger;

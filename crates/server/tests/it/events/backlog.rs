@@ -43,7 +43,8 @@ fn photo(number: u16) -> Vec<u8> {
     [&start[..], &number.to_le_bytes(), rest].concat()
 }
 
-/// A host that serves `/fast/NUMBER` at once and `/slow/NUMBER` when the test says so. `/paused/NUMBER` asks for a pause.
+/// A host that serves `/fast/NUMBER` at once and `/slow/NUMBER` when the test says so.
+/// `/paused/NUMBER` asks for a pause.
 struct Origin {
     url: String,
     /// Numbers of the requested files, in their order.
@@ -143,7 +144,8 @@ async fn a_bulk_of_urls_stays_in_the_backlog_and_an_urgent_one_overtakes_it(site
 
 async fn import_bulk(shop: &Deployment, count: u16, file: impl Fn(u16) -> Value) {
     create_products(shop, count + 1).await;
-    // The first download creates the HTTP client. On a busy machine, that would make its host look slow.
+    // The first download creates the HTTP client. On a busy machine, that would make its host look
+    // slow.
     let first = enqueue(shop, BULK, [file(count + 1)]).await;
     shop.job_in_state(&first[0], "completed").await;
 

@@ -1,4 +1,5 @@
-//! Sources and webhooks on real brokers. A broker takes long to start, so each has one test with many cases.
+//! Sources and webhooks on real brokers. A broker takes long to start, so each has one test with
+//! many cases.
 
 mod bulk;
 mod cases;

@@ -27,7 +27,8 @@ use crate::server::photo;
 pub(super) const ALLOWED: &str = "media.allowed_networks = ['127.0.0.2/31']\njobs.lease_ms = 60000";
 const NO_WORKER: &str = "\njobs.embedded_worker = false";
 
-/// Starts a host with the images `/0` to `/9`. Returns its URL, and a function that counts its requests.
+/// Starts a host with the images `/0` to `/9`. Returns its URL, and a function that counts its
+/// requests.
 async fn origin(address: &str) -> (String, impl Fn() -> usize) {
     let requests = Arc::new(AtomicUsize::new(0));
     let counted = Arc::clone(&requests);
@@ -232,7 +233,8 @@ async fn follow_lists(shop: Deployment) {
     assert_eq!(requests(), 8);
 }
 
-/// Returns a complete gallery of the files with these names, which are also their alternative texts.
+/// Returns a complete gallery of the files with these names, which are also their alternative
+/// texts.
 fn gallery(base: &str, names: &str) -> Gallery {
     let image = |name: &str| ImageLink {
         url: format!("{base}/{name}"),
@@ -251,7 +253,8 @@ fn gallery(base: &str, names: &str) -> Gallery {
     }
 }
 
-/// Waits until all downloads have ended, and the rendered images of the products have these alternative texts.
+/// Waits until all downloads have ended, and the rendered images of the products have these
+/// alternative texts.
 async fn galleries(shop: &Deployment, ids: &[String], expected: [&str; 3]) {
     let all = |list: &Value| list.as_array().cloned().unwrap_or_default().into_iter();
     let has_ended = |job: Value| job["state"] == "completed" || job["state"] == "dead";

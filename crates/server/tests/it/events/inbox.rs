@@ -91,7 +91,8 @@ impl<'a> Folder<'a> {
         patiently(&format!("{} shows {numbers:?}", self.sku), DEADLINE, shown).await;
     }
 
-    /// Waits until the variant is linked to the photos with these numbers, in the order of the gallery.
+    /// Waits until the variant is linked to the photos with these numbers, in the order of the
+    /// gallery.
     async fn is_shown_by(&self, numbers: &[u8]) {
         let is_linked = |product: &Value| {
             let mut variants = product["variants"].as_array().into_iter().flatten();

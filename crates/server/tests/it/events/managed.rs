@@ -88,7 +88,8 @@ async fn a_webhook_is_created_changed_and_deleted_while_two_servers_run(site: Si
         assert_lacks(&shown.to_string(), hidden);
     }
 
-    // The receiver fails, and the log says why. Its successor gets the waiting event, with the same secret.
+    // The receiver fails, and the log says why. Its successor gets the waiting event, with the same
+    // secret.
     old.respond(|_| Some(404));
     let waiting = shop.product("B").await;
     let path = format!("{ERP}/attempts");
@@ -139,7 +140,8 @@ async fn old_secrets_sign_until_the_overlap_ends() {
     let hook = Webhook::start().await;
     let rotate = async |body| action(&shop, "rotate-secret", body).await["secret"].take();
     let first = create(&shop, &hook, "product.*").await;
-    // The response to the first rotation could be lost, so a second one keeps the secret that is in use.
+    // The response to the first rotation could be lost, so a second one keeps the secret that is in
+    // use.
     let second = rotate(Value::Null).await;
     let third = rotate(Value::Null).await;
     let secrets = [&first, &second, &third];
@@ -365,7 +367,8 @@ async fn only_a_demo_allows_webhooks_to_loopback() {
     assert_eq!(status, 422);
     assert_eq!(problem["errors"][0]["pointer"], "/url");
 
-    // The permission belongs to the flag, and not to the database or to the webhooks that a demo has stored.
+    // The permission belongs to the flag, and not to the database or to the webhooks that a demo
+    // has stored.
     let loopback = input(&hook.url, "product.deleted");
     demo.put(ERP, loopback.clone()).await;
     demo.stop().await;

@@ -41,7 +41,8 @@ async fn an_outage_of_the_store_uses_no_attempts(site: Site) {
         assert_contains(&job["attempts"][0]["message"].to_string(), "`media.store`");
     }
 
-    // A volume that is gone can leave an empty directory, and so can a worker that has tried to start.
+    // A volume that is gone can leave an empty directory, and so can a worker that has tried to
+    // start.
     std::fs::create_dir(path("media")).expect("a directory");
     for id in jobs {
         let has_seen_it = |job: &Value| job["attempts"].to_string().contains("none of the newest");

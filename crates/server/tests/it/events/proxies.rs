@@ -9,7 +9,8 @@ use crate::deployment::Deployment;
 use crate::process::{finish, succeed};
 use crate::webhook::Webhook;
 
-/// Starts an endpoint that plays a proxy for plain HTTP, and returns it with the variable that selects it.
+/// Starts an endpoint that plays a proxy for plain HTTP, and returns it with the variable that
+/// selects it.
 async fn proxy() -> (Webhook, Vec<(String, String)>) {
     let proxy = Webhook::start().await;
     let variable = ("http_proxy".to_owned(), proxy.url.clone());

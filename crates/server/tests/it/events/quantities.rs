@@ -48,7 +48,8 @@ impl Reader {
         page["items"].as_array().expect("items").clone()
     }
 
-    /// Waits until all writes so far are announced, and returns their changes. A new product marks their end.
+    /// Waits until all writes so far are announced, and returns their changes. A new product marks
+    /// their end.
     async fn catch_up(&mut self, shop: &Deployment) -> Vec<Value> {
         self.marks += 1;
         let mark = format!("MARK-{}", self.marks);

@@ -41,7 +41,8 @@ impl Importer {
         Self { shop, base, files }
     }
 
-    /// Returns the URL for a word `PATH:SEED`, which the host serves from now on, or for `PATH`, which leaves the host as it is.
+    /// Returns the URL for a word `PATH:SEED`, which the host serves from now on, or for `PATH`,
+    /// which leaves the host as it is.
     fn url(&self, word: &str) -> String {
         let (path, seed) = word.split_once(':').unwrap_or((word, ""));
         let mut files = self.files.lock().expect("a lock");
@@ -58,7 +59,8 @@ impl Importer {
             .await
     }
 
-    /// Returns a file with the product `tee`. Each row has a variant, with one word for the gallery and one for its own image.
+    /// Returns a file with the product `tee`. Each row has a variant, with one word for the gallery
+    /// and one for its own image.
     fn tee(&self, rows: &[(&str, &str)]) -> String {
         let header = "Handle,Title,Status,Option1 Name,Option1 Value,Variant SKU,Variant Price,Image Src,Variant Image";
         let cell = |word: &str| {

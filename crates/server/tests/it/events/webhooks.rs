@@ -321,7 +321,8 @@ async fn a_hanging_endpoint_delays_nothing_else_and_can_be_skipped(site: Site) {
         &(hanging.section("hanging", "*") + &other.section("other", "stock.*")),
     )
     .await;
-    // More than a webhook keeps in memory. The large form also reaches the limit up to which the backlog is counted.
+    // More than a webhook keeps in memory. The large form also reaches the limit up to which the
+    // backlog is counted.
     let (products, backlog) = small_or_large((2_600, 2_602), (10_000, 10_000));
     import(&shop, products).await;
     shop.adjust("P-1", 1).await;

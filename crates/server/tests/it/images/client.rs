@@ -59,7 +59,8 @@ impl ImagesClient {
         Self::quick(work(self.site.path()))
     }
 
-    /// Sets short intervals, so that a process soon deletes files and retries the jobs of dead workers.
+    /// Sets short intervals, so that a process soon deletes files and retries the jobs of dead
+    /// workers.
     fn quick(process: Process) -> Process {
         process
             .env("STANCHION_MEDIA__STORE", "file:media")
@@ -81,14 +82,16 @@ impl ImagesClient {
         copied.expect("a copy");
     }
 
-    /// Ends the time in which deleted products can be restored. The server looks for those when it starts, and then every hour.
+    /// Ends the time in which deleted products can be restored. The server looks for those when it
+    /// starts, and then every hour.
     pub(super) async fn expire_deleted_products(&mut self) {
         let expire = "UPDATE stanchion_catalog_products SET deleted_at_us = 0 WHERE deleted_at_us IS NOT NULL";
         self.site.connect().execute(expire, []).expect(expire);
         self.restart().await;
     }
 
-    /// Ends the time in which deleted images can be restored, by clearing the time in the ids of their records.
+    /// Ends the time in which deleted images can be restored, by clearing the time in the ids of
+    /// their records.
     pub(super) fn expire_deleted_images(&self) {
         let expire = "BEGIN IMMEDIATE;
             UPDATE stanchion_store_object_references SET owner = unhex('000000000000' || substr(hex(owner), 13))
@@ -265,9 +268,11 @@ pub(super) fn form(parts: &[(&str, &[u8])]) -> Vec<u8> {
     body
 }
 
-/// Returns images with all eight orientations, each with whether its upright form is wider than high.
+/// Returns images with all eight orientations, each with whether its upright form is wider than
+/// high.
 ///
-/// They are generated with a changed tag. The large form takes them from the data set if there is one.
+/// They are generated with a changed tag. The large form takes them from the data set if there is
+/// one.
 pub(super) fn oriented() -> Vec<(Vec<u8>, bool)> {
     let directory = small_or_large(None, std::env::var_os("STANCHION_DATA")).map(PathBuf::from);
     let directory = directory.map(|data| data.join("images/exif-orientation"));

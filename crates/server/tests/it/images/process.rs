@@ -50,7 +50,8 @@ async fn render(name: &str, image: &[u8], encoding: &str) -> Value {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_accepted_image_is_rendered_within_the_memory_limit() {
-    // The small form keeps the full size for the largest image and for a PNG, which has another decoder.
+    // The small form keeps the full size for the largest image and for a PNG, which has another
+    // decoder.
     let rows = |height: u32| small_or_large(height / 20, height);
     let progressive = jpeg_with(&scene(3000, rows(2000)), 3000, rows(2000), |encoder| {
         encoder.set_progressive(true);

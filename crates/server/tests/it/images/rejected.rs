@@ -69,7 +69,8 @@ async fn a_request_without_an_image_is_rejected() {
         ("multipart/form-data", form(&[("file", &whole)]), 400),
         (FORM, form(&[("image", &whole)]), 400),
         (FORM, b"--border\r\n".to_vec(), 400),
-        // The form is rejected because the image does not start early enough, not because the form is too large.
+        // The form is rejected because the image does not start early enough, not because the form
+        // is too large.
         (FORM, filler.clone(), 400),
         (FORM, [b"--border\r\nx: ", &filler[..]].concat(), 400),
         (

@@ -1,4 +1,5 @@
-//! The examples in `docs/examples/brokers`, and other applications that exchange messages and events with the server.
+//! The examples in `docs/examples/brokers`, and other applications that exchange messages and
+//! events with the server.
 
 #[cfg(all(feature = "amqp", feature = "kafka", feature = "s3", feature = "sqs"))]
 mod messages;
@@ -8,7 +9,8 @@ use std::path::Path;
 
 use stanchion_testkit::{Process, in_repository};
 
-/// Returns Node.js with a copy of an example, because a module finds its packages only in the directories above it.
+/// Returns Node.js with a copy of an example, because a module finds its packages only in the
+/// directories above it.
 fn node(directory: &Path, example: &str) -> Process {
     if !directory.join(example).exists() {
         let packages = std::env::var_os("STANCHION_NODE_MODULES");

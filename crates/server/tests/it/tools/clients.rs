@@ -13,7 +13,8 @@ async fn assert_passes_its_scenarios(suite: &str, variables: &[(&str, &str)]) {
     let site = Site::on_sqlite().await;
     let process = site
         .serve()
-        // The scenarios count requests, so the server must not add refusals of its own when the machine stalls.
+        // The scenarios count requests, so the server must not add refusals of its own when the
+        // machine stalls.
         .env("STANCHION_GUARD__ADAPTIVE", "false")
         .env("STANCHION_SERVER__CORS_ORIGINS", r#"["*"]"#)
         .env("STANCHION_EVENTS__ALLOWED_NETWORKS", r#"["127.0.0.0/8"]"#);

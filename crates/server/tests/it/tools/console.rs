@@ -1,6 +1,8 @@
-//! The console in Chromium. The journeys are in `console/journeys/`, and each has a server of its own.
+//! The console in Chromium. The journeys are in `console/journeys/`, and each has a server of its
+//! own.
 //!
-//! Each journey also fails on an uncaught exception, a violation of the content security policy, and a serious finding of axe-core.
+//! Each journey also fails on an uncaught exception, a violation of the content security policy,
+//! and a serious finding of axe-core.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -113,7 +115,8 @@ async fn with_an_old_session(journey: &str) {
     Visit::start(journey, server, "").finish().await;
 }
 
-/// Runs a journey that starts an identity provider, after the server. It gets a sign-in link for the owner Olga from the command line.
+/// Runs a journey that starts an identity provider, after the server. It gets a sign-in link for
+/// the owner Olga from the command line.
 async fn with_a_provider(journey: &str, passwords: bool) {
     const GROUPS: &str =
         r#"[{name = "shop-admins", role = "owner"}, {name = "shop-editors", role = "editor"}]"#;
@@ -150,7 +153,8 @@ async fn with_a_provider(journey: &str, passwords: bool) {
         .await;
 }
 
-/// Runs a journey on a database without people or API keys, with the link that the server has printed to its terminal.
+/// Runs a journey on a database without people or API keys, with the link that the server has
+/// printed to its terminal.
 async fn on_new_shop(journey: &str) {
     let site = Site::new();
     let server = Server::start(in_a_terminal(&site)).await;
@@ -164,7 +168,8 @@ async fn on_demo(journey: &str) {
     let site = Site::on_sqlite().await;
     let process = site
         .serve()
-        // The journeys run drills, in which the timeouts bound the queues and thus the time until the latency has recovered.
+        // The journeys run drills, in which the timeouts bound the queues and thus the time until
+        // the latency has recovered.
         .with_default_timeouts()
         // The server rejects the demo images, because their rendering would disturb the baseline.
         .env("STANCHION_MEDIA__MAX_PIXELS", "1")

@@ -22,7 +22,8 @@ const SYSTEMD: &str = "deploy/systemd/stanchion.service";
 /// Time of a stopping server outside of its delay and its drain timeout.
 const MARGIN: Duration = Duration::from_secs(5);
 
-/// Runs a tool on a file with this text. Returns whether it accepts the file without a warning, and its output.
+/// Runs a tool on a file with this text. Returns whether it accepts the file without a warning, and
+/// its output.
 fn check(command: &[&str], name: &str, text: &str) -> (bool, String) {
     let site = Site::new();
     site.write(name, text);
@@ -98,7 +99,8 @@ fn variables(container: &Value) -> Vec<(String, String)> {
         .collect()
 }
 
-/// A database and local directories in place of a cluster. The empty directory `root` is the working directory of all containers.
+/// A database and local directories in place of a cluster. The empty directory `root` is the
+/// working directory of all containers.
 async fn cluster() -> Site {
     let site = Site::on_empty_postgres().await;
     std::fs::create_dir(site.path().join("root")).expect("a directory");
@@ -113,7 +115,8 @@ fn pod(deployment: &str) -> Value {
     resource("Deployment", deployment)["spec"]["template"]["spec"].take()
 }
 
-/// The command of a container, with free ports, and with its secrets and buckets in the directory of `site`.
+/// The command of a container, with free ports, and with its secrets and buckets in the directory
+/// of `site`.
 fn process(container: &Value, site: &Site) -> Process {
     let mut mounts = container["volumeMounts"].as_array().expect("mounts").iter();
     let secrets = mounts.find(|mount| mount["name"] == "secrets");
@@ -137,7 +140,8 @@ fn process(container: &Value, site: &Site) -> Process {
         .envs(variables.map(|(name, value)| (name, local(&value))))
 }
 
-/// Returns the status of a probe. `metrics` is a line that ends with the URL of the metrics, and `api` is the URL of the API.
+/// Returns the status of a probe. `metrics` is a line that ends with the URL of the metrics, and
+/// `api` is the URL of the API.
 async fn probe(probe: &Value, metrics: &str, api: &str) -> u16 {
     let metrics = metrics.rsplit(' ').next().expect("a URL");
     let base = match probe["httpGet"]["port"].as_str() {

@@ -1,4 +1,5 @@
-//! The code in the chapters of `docs/design`. For each chapter, a script in `design/` extracts the code blocks and runs them.
+//! The code in the chapters of `docs/design`. For each chapter, a script in `design/` extracts the
+//! code blocks and runs them.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! Clients that are generated from the OpenAPI document, and the Java examples of `docs/clients.md`.
+//! Clients that are generated from the OpenAPI document, and the Java examples of
+//! `docs/clients.md`.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -16,7 +17,8 @@ const BUILD: Duration = Duration::from_mins(10);
 const JAVA_OPTIONS: &str = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC";
 /// Options of the generator, as `docs/clients.md` gives them.
 const CONFIGURED: &[&str] = &["-c", "openapi-generator.yaml"];
-/// Settings for `Updates.java`. Its webhook is local, and a worker would change its product by rendering the image.
+/// Settings for `Updates.java`. Its webhook is local, and a worker would change its product by
+/// rendering the image.
 const UPDATE_SETTINGS: &[(&str, &str)] = &[
     ("STANCHION_EVENTS__ALLOWED_NETWORKS", "127.0.0.0/8"),
     ("STANCHION_JOBS__EMBEDDED_WORKER", "false"),
@@ -38,7 +40,8 @@ fn installed(variable: &str) -> PathBuf {
 
 fn command(line: &str) -> Process {
     let mut words = line.split(' ');
-    // Go and Maven download libraries, for which they need the proxy and the certificates of this machine.
+    // Go and Maven download libraries, for which they need the proxy and the certificates of this
+    // machine.
     let process = Process::new(words.next().expect("a command"));
     process.envs(std::env::vars_os()).args(words)
 }
@@ -75,7 +78,8 @@ impl Project {
         self.run(generator.args(options)).await;
     }
 
-    /// Gives the routes one more optional parameter, as a later release may, so that no Java source depends on their number.
+    /// Gives the routes one more optional parameter, as a later release may, so that no Java source
+    /// depends on their number.
     async fn build_java_client(&self, options: &[&str]) {
         let list = r#""parameters": ["#;
         let added = r#"{"name": "added_later", "in": "query", "schema": {"type": "string"}},"#;

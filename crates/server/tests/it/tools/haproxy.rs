@@ -17,7 +17,8 @@ use crate::site::Site;
 const CLIENTS: usize = 4;
 /// Shortest time between two requests of a client.
 const PACE: Duration = Duration::from_millis(10);
-/// Changes of the example. The ratio of the interval to the shutdown delay is the same. Retries would hide rejected connections.
+/// Changes of the example. The ratio of the interval to the shutdown delay is the same. Retries
+/// would hide rejected connections.
 const STRICT: [(&str, &str); 2] = [("inter 1s", "inter 400ms"), ("retries 3", "retries 0")];
 const SHUTDOWN_DELAY_MS: &str = "2000";
 

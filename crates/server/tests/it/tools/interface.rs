@@ -20,7 +20,8 @@ async fn generated_requests_get_documented_statuses_and_no_5xx() {
     let process = site.serve();
     let process = process.env("STANCHION_JOBS__CLAIM_WAIT_MS", "50");
     let server = Server::demo(process).await;
-    // The routes of single keys could revoke the key of this test. Switches come last, because they cause 503 on other routes.
+    // The routes of single keys could revoke the key of this test. Switches come last, because they
+    // cause 503 on other routes.
     let others = "--exclude-path-regex=^/v1/(keys/|mitigations/|switches/|drill)";
     let switches = "--include-path-regex=^/v1/(mitigations/|switches/|drill)";
     for paths in [others, switches] {

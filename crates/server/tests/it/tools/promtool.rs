@@ -9,7 +9,8 @@ use crate::alerts::{Alert, FILES, alerts, read};
 use crate::process::succeed;
 use crate::site::Site;
 
-/// Runs `deploy/prometheus/FILE.test.yml` with these rules. Returns whether the tests pass, and their output.
+/// Runs `deploy/prometheus/FILE.test.yml` with these rules. Returns whether the tests pass, and
+/// their output.
 fn test_rules(file: &str, rules: &str) -> (bool, String) {
     let site = Site::new();
     let tests = format!("{file}.test.yml");

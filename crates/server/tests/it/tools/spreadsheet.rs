@@ -8,7 +8,8 @@ use stanchion_testkit::{TempDir, data};
 use super::run;
 use crate::process::{finish, import, stanchion, succeed};
 
-/// Texts that a spreadsheet takes for numbers, dates or formulas, and some that only look like them.
+/// Texts that a spreadsheet takes for numbers, dates or formulas, and some that only look like
+/// them.
 const TEXTS: [&str; 30] = [
     "00123",
     "123",
@@ -97,7 +98,8 @@ async fn save_and_import(currency: &str) {
     import(shop(), &products(currency)).await;
     let before = succeed(shop().arg("export")).await;
     succeed(shop().args(["export", "--output", "products.csv"])).await;
-    // Commas, quotes and UTF-8, with the numbers of the United States and of Germany, and with the detection of dates.
+    // Commas, quotes and UTF-8, with the numbers of the United States and of Germany, and with the
+    // detection of dates.
     for (language, is_lossless) in [(1033, true), (1031, false)] {
         let mut office = Command::new("soffice");
         office

@@ -10,21 +10,24 @@ use crate::role::Role;
 section! {
     /// `[oidc]`: the OpenID Connect provider with which staff sign in to the console.
     [oidc] OidcConfig {
-        /// The provider's issuer, exactly as in its discovery document, such as `https://accounts.google.com`. If unset, people sign in
-        /// only with passwords.
+        /// The provider's issuer, exactly as in its discovery document, such as
+        /// `https://accounts.google.com`. If unset, people sign in only with passwords.
         issuer: Option<String> = None, Url(&["https://", "http://"]);
         /// Client ID that the provider has given to Stanchion.
         client_id: Option<String> = None, Text;
         /// Secret of that client.
         client_secret: Option<Secret> = None, Secret;
-        /// The console's address, exactly as it is registered at the provider, such as `https://admin.shop.example/`.
+        /// The console's address, exactly as it is registered at the provider, such as
+        /// `https://admin.shop.example/`.
         redirect_uri: Option<String> = None, Url(&["https://", "http://"]);
-        /// Scopes to request beside `openid`, `email` and `profile`. Some providers send groups only with the scope `groups`.
+        /// Scopes to request beside `openid`, `email` and `profile`. Some providers send groups
+        /// only with the scope `groups`.
         scopes: Vec<String> = Vec::new(), Strings;
         /// Groups whose members need no invitation. A member of several gets the role of the first.
         groups: Vec<GroupRole> = Vec::new(), Tables("`name` and `role`");
-        /// Whether the provider must report when it last asked for a person's credentials. Disable this only if it cannot, because every
-        /// sign-in then counts as recent, even one for which the provider has asked nothing.
+        /// Whether the provider must report when it last asked for a person's credentials. Disable
+        /// this only if it cannot, because every sign-in then counts as recent, even one for which
+        /// the provider has asked nothing.
         require_auth_time: bool = true, Boolean;
     }
 }

@@ -1,9 +1,10 @@
 //! Fields that a generated client must leave out of a request, or accept in a response.
 //!
-//! OpenAPI Generator initializes each list and map of a Java class to an empty one, unless it is nullable. A caller who sets only the
-//! `burst` of a limit would then also send `"routes": []`, which extends the limit to all routes. Allowing `null` is no way out, because
-//! the server rejects it on purpose: a shipment with `"lines": null` must not ship everything. But the generator also leaves a field unset
-//! if its schema is inside an `allOf`, which accepts exactly the same values.
+//! OpenAPI Generator initializes each list and map of a Java class to an empty one, unless it is
+//! nullable. A caller who sets only the `burst` of a limit would then also send `"routes": []`,
+//! which extends the limit to all routes. Allowing `null` is no way out, because the server rejects
+//! it on purpose: a shipment with `"lines": null` must not ship everything. But the generator also
+//! leaves a field unset if its schema is inside an `allOf`, which accepts exactly the same values.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +21,8 @@ pub(super) fn adapt(document: &mut OpenApi) {
     for name in schemas_in(&json, "requestBody") {
         wrap_optional_collections(name, schemas);
     }
-    // A type such as `Line` rejects unknown fields in a request, but a later release may add some to it in a response.
+    // A type such as `Line` rejects unknown fields in a request, but a later release may add some
+    // to it in a response.
     for name in schemas_in(&json, "responses") {
         if let Some(RefOr::T(Schema::Object(object))) = schemas.get_mut(name) {
             let additional = &mut object.additional_properties;
@@ -29,7 +31,8 @@ pub(super) fn adapt(document: &mut OpenApi) {
     }
 }
 
-/// Returns the names of the schemas that this part of any operation refers to, directly or through other schemas.
+/// Returns the names of the schemas that this part of any operation refers to, directly or through
+/// other schemas.
 fn schemas_in<'a>(document: &'a Value, part: &str) -> BTreeSet<&'a str> {
     let operations = children(&document["paths"]).flat_map(children);
     let mut pending: Vec<_> = operations.map(|operation| &operation[part]).collect();
@@ -67,7 +70,8 @@ fn wrap_optional_collections(name: &str, schemas: &mut Schemas) {
         }
         let mut wrapper = AllOf::new();
         wrapper.description = take_description(schema);
-        // `openapi-python-client` takes anything but a reference in an `allOf` for an object, so the collection needs a name.
+        // `openapi-python-client` takes anything but a reference in an `allOf` for an object, so
+        // the collection needs a name.
         if let RefOr::T(_) = schema {
             let collection = format!("{name}{}", pascal_case(field));
             add_schema(schemas, &collection, schema.clone());

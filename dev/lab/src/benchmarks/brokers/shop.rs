@@ -87,7 +87,8 @@ impl<'a> Shop<'a> {
         bail!("{metric} stays below {least}")
     }
 
-    /// Enables a switch, and returns the rate of a counter from its first increase until it reaches `total`.
+    /// Enables a switch, and returns the rate of a counter from its first increase until it reaches
+    /// `total`.
     pub(super) async fn drain(&self, switch: &str, counter: &str, total: u64) -> Result<f64> {
         let [before] = self.server.metrics([counter]).await?;
         self.set_switch(switch, true).await?;

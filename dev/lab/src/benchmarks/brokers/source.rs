@@ -108,8 +108,8 @@ impl Source<'_> {
         self.shop.drain(SWITCH, ENQUEUED, self.published).await
     }
 
-    /// Kills a process during an intake, and returns the seconds until the next job and the number of redeliveries. Fails unless each
-    /// message has become exactly one job.
+    /// Kills a process during an intake, and returns the seconds until the next job and the number
+    /// of redeliveries. Fails unless each message has become exactly one job.
     async fn crash(&mut self, crash: Crash, messages: u64) -> Result<(f64, f64)> {
         let bench = self.shop.bench;
         let kill_at = number(self.published + messages / 5);

@@ -1,4 +1,5 @@
-//! View counts that are written to Redis first (write-behind), beside combined writes to PostgreSQL. The server is killed under load.
+//! View counts that are written to Redis first (write-behind), beside combined writes to
+//! PostgreSQL. The server is killed under load.
 
 use std::fmt::{Display, Write as _};
 use std::sync::{Arc, Mutex};
@@ -155,8 +156,8 @@ async fn redis(
     })
 }
 
-/// Counts views with concurrent clients, and kills the server after this time. Each client ends with its first error. Returns the
-/// acknowledged increments of each client too.
+/// Counts views with concurrent clients, and kills the server after this time. Each client ends
+/// with its first error. Returns the acknowledged increments of each client too.
 async fn run<F, R, E>(
     store: &'static str,
     time: Duration,
@@ -208,10 +209,12 @@ where
     Ok((counted, by_client))
 }
 
-/// Adds up the acknowledged increments that the server has lost. Both lists have a count for each client.
+/// Adds up the acknowledged increments that the server has lost. Both lists have a count for each
+/// client.
 ///
-/// The server can keep the last increment of a client without its acknowledgement. It then has all earlier ones of this client, because a
-/// crash loses the newest writes. Such an increment must not replace a lost one of another client.
+/// The server can keep the last increment of a client without its acknowledgement. It then has all
+/// earlier ones of this client, because a crash loses the newest writes. Such an increment must not
+/// replace a lost one of another client.
 fn lost(acknowledged: &[u64], found: &[u64]) -> u64 {
     let found = found.iter().chain(std::iter::repeat(&0));
     let pairs = acknowledged.iter().zip(found);

@@ -1,4 +1,5 @@
-//! Product pages from the released binary: cached beside nginx and a bare hyper server, and uncached.
+//! Product pages from the released binary: cached beside nginx and a bare hyper server, and
+//! uncached.
 
 use std::path::Path;
 

@@ -173,7 +173,8 @@ async fn poison_images(binary: &Binary) -> Found {
     };
     let poison = upload(jpeg(7_000)?, 4);
     beside(upload(jpeg(64)?, 2), async {
-        // The long waits of the demo images must leave the baseline of the queue, which has 60 points.
+        // The long waits of the demo images must leave the baseline of the queue, which has 60
+        // points.
         sleep(Duration::from_secs(80)).await;
         observe(&shop, NO_FAULT, poison).await
     })

@@ -166,7 +166,8 @@ pub(super) async fn measure_healthy(
     Ok(())
 }
 
-/// Returns the telemetry before the fault. The onsets are the detected one, and one every five seconds except near both ends.
+/// Returns the telemetry before the fault. The onsets are the detected one, and one every five
+/// seconds except near both ends.
 fn healthy_part(text: &str, onset: Option<i64>) -> (String, Vec<Option<i64>>) {
     let onset = onset.map_or(Micros::MAX, |onset| onset * SECOND);
     let mut exports = exports(text);
@@ -221,7 +222,8 @@ pub(super) fn summarize(report: &mut Report, mode: &str, results: &[Scored]) {
     }
 }
 
-/// Returns a table with a row for each fault and a column for each draw, and a table for `otel-shop`.
+/// Returns a table with a row for each fault and a column for each draw, and a table for
+/// `otel-shop`.
 fn draws(results: &[Scored]) -> String {
     let mut text = "These are the findings for files without the onset, with the confidence in the cause. Wrong ones are bold.\n".to_owned();
     let (own, shop): (Vec<_>, Vec<_>) = results.iter().partition(|result| result.draw.is_some());

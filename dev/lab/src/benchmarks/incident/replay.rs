@@ -33,7 +33,8 @@ pub(super) struct Export<'a> {
 struct Outcome {
     /// Number of incidents before the fault.
     false_alarms: usize,
-    /// Seconds from the fault to its first incident. In a healthy recording, they count from its start.
+    /// Seconds from the fault to its first incident. In a healthy recording, they count from its
+    /// start.
     seconds: Option<i64>,
     finding: Finding,
 }

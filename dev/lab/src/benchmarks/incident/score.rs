@@ -19,7 +19,8 @@ pub(super) struct Truth {
     pub(super) also: Option<Box<Truth>>,
 }
 
-/// The JSON of an incident. The types are loose, so that `LAB_SERVER_BINARY` can name another version.
+/// The JSON of an incident. The types are loose, so that `LAB_SERVER_BINARY` can name another
+/// version.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub(super) struct Finding {

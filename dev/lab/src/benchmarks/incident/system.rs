@@ -1,4 +1,5 @@
-//! Records the faults of a small system of Express and Flask services with the official OpenTelemetry instrumentation.
+//! Records the faults of a small system of Express and Flask services with the official
+//! OpenTelemetry instrumentation.
 
 use std::collections::BTreeMap;
 use std::path::Path;

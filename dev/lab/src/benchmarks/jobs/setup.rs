@@ -24,7 +24,8 @@ impl Job for Nothing {
     type Args = u64;
 }
 
-/// A job without work whose number is its concurrency key. Each enqueue has one for each of [`BULK`] keys.
+/// A job without work whose number is its concurrency key. Each enqueue has one for each of
+/// [`BULK`] keys.
 pub(super) struct Keyed;
 
 impl Job for Keyed {

@@ -174,7 +174,8 @@ pub(super) async fn measure(
     Ok(())
 }
 
-/// Compares jobs with concurrency keys, and jobs beside blocked ones, with plain jobs. The three take turns.
+/// Compares jobs with concurrency keys, and jobs beside blocked ones, with plain jobs. The three
+/// take turns.
 pub(super) async fn measure_keys(
     bench: &Bench,
     database: Database,

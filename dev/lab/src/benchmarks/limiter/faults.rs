@@ -1,4 +1,5 @@
-//! A partition of the Redis primary, with two servers that request twice the rate. Compares the protections of Redis.
+//! A partition of the Redis primary, with two servers that request twice the rate. Compares the
+//! protections of Redis.
 
 use std::time::Duration;
 
@@ -93,7 +94,8 @@ fn targets(bench: &mut Bench) {
     }
 }
 
-/// A primary, a replica and three Sentinels. The replica and the Sentinels reach the primary through a proxy.
+/// A primary, a replica and three Sentinels. The replica and the Sentinels reach the primary
+/// through a proxy.
 struct Stack {
     primary: Server,
     proxy: Proxy,

@@ -45,8 +45,8 @@ impl Stores {
     }
 }
 
-/// Counts scripts, `WAIT`, and two commands for each reading of the settings. The second one is `INFO`, whose own counter
-/// includes the calls within scripts.
+/// Counts scripts, `WAIT`, and two commands for each reading of the settings. The second one is
+/// `INFO`, whose own counter includes the calls within scripts.
 fn commands(stats: &str) -> u64 {
     let calls = |command: &str| -> u64 {
         let start = format!("cmdstat_{command}:calls=");

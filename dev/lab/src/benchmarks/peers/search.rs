@@ -50,7 +50,8 @@ pub(super) async fn measure(bench: &Bench, options: &Options) -> anyhow::Result<
 }
 
 impl Search<'_> {
-    /// Starts a server without an index, and then again with the index on disk. The arguments are durations in seconds.
+    /// Starts a server without an index, and then again with the index on disk. The arguments are
+    /// durations in seconds.
     async fn start(&mut self, url: &str, imported: f64, indexed: f64) -> anyhow::Result<Server> {
         let (built, first) = timed(self.bench.binary.serve(url, &[])).await?;
         first.end().await;
@@ -104,7 +105,8 @@ impl Search<'_> {
         Ok(())
     }
 
-    /// Sends the queries in the order of their file. Meilisearch has no master key and ignores ours.
+    /// Sends the queries in the order of their file. Meilisearch has no master key and ignores
+    /// ours.
     fn load(&self, url: &str, seconds: u32) -> anyhow::Result<Load> {
         self.data.search(url, &self.key, CLIENTS, seconds)
     }

@@ -1,4 +1,5 @@
-//! A storefront's work beside Vendure, a complete shop system. The results have a report of their own.
+//! A storefront's work beside Vendure, a complete shop system. The results have a report of their
+//! own.
 
 mod installation;
 mod reads;
@@ -97,7 +98,8 @@ impl Shops<'_> {
     }
 
     async fn run(&mut self) -> anyhow::Result<()> {
-        // Node.js uses one core, so Vendure needs a server for each. The last start is timed, when its files are in the page cache.
+        // Node.js uses one core, so Vendure needs a server for each. The last start is timed, when
+        // its files are in the page cache.
         let cores = std::thread::available_parallelism()?.get();
         let mut theirs = Vec::new();
         for _ in 1..cores.min(CLIENTS) {

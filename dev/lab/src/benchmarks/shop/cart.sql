@@ -1,4 +1,5 @@
--- Reserves three SKUs in one statement, with their movements and an idempotency key. It does not look at the products.
+-- Reserves three SKUs in one statement, with their movements and an idempotency key. It does not
+-- look at the products.
 \set first random(1, 6666)
 \set second random(6667, 13333)
 \set third random(13334, 20000)

@@ -81,7 +81,8 @@ impl<'a> Day<'a> {
         })
     }
 
-    /// Finds and reports the highest rate at which every action is fast enough; `None` if even the lowest rate is too high.
+    /// Finds and reports the highest rate at which every action is fast enough; `None` if even the
+    /// lowest rate is too high.
     pub(crate) async fn highest_rate(
         &self,
         title: &str,

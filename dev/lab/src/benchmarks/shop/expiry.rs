@@ -23,7 +23,8 @@ pub(super) async fn measure(
     holds: u32,
     report: &mut Report,
 ) -> anyhow::Result<()> {
-    // Nobody knows in advance how long the expiry takes, so carts are sent for one second at a time.
+    // Nobody knows in advance how long the expiry takes, so carts are sent for one second at a
+    // time.
     let plan = Plan {
         url: &shop.server().base,
         key: Some(&shop.writer),
@@ -80,7 +81,8 @@ fn mean_rate(loads: &[Load]) -> f64 {
     loads.iter().map(Load::successes_per_second).sum::<f64>() / number(loads.len() as u64)
 }
 
-/// Returns a statement that counts the holds, and one that moves the expiry of the oldest ones into the past.
+/// Returns a statement that counts the holds, and one that moves the expiry of the oldest ones into
+/// the past.
 fn statements(database: Database, holds: u32) -> (String, String) {
     let (table, assignment) = match database {
         Database::Postgresql => (

@@ -1,4 +1,5 @@
--- Each global function sets wrk up for one journey. `variants` lists the id, the SKU and the product's slug of each variant on sale.
+-- Each global function sets wrk up for one journey. `variants` lists the id, the SKU and the
+-- product's slug of each variant on sale.
 local ffi = require("ffi")
 ffi.cdef("int getpid(void);")
 local run, sent = ffi.C.getpid(), 0

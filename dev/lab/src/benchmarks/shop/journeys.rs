@@ -141,7 +141,8 @@ impl Baseline {
     }
 }
 
-/// Spreads every other variant over four locations, and compares its carts with those of the remaining variants.
+/// Spreads every other variant over four locations, and compares its carts with those of the
+/// remaining variants.
 pub(super) async fn across_locations(shop: &Shop<'_>, report: &mut Report) -> anyhow::Result<()> {
     let (spread, plain): (Vec<_>, Vec<_>) = shop
         .on_sale
@@ -209,7 +210,8 @@ async fn load(
     .await
 }
 
-/// Repeats a journey, and then waits for the search index, so that its work does not slow down the next measurement.
+/// Repeats a journey, and then waits for the search index, so that its work does not slow down the
+/// next measurement.
 async fn load_with(
     shop: &Shop<'_>,
     variants: &[&Variant],

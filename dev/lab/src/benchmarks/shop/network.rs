@@ -105,7 +105,8 @@ fn compare_fleets(shop: &Shop<'_>, traffic: &Traffic, report: &mut Report) -> an
     Ok(())
 }
 
-/// Starts a proxy, reports the delay that it really adds, and returns the database's URL through it.
+/// Starts a proxy, reports the delay that it really adds, and returns the database's URL through
+/// it.
 pub(super) fn distant_url(shop: &Shop<'_>, report: &mut Report) -> anyhow::Result<String> {
     let direct = &shop.storage.url;
     let port = shop.bench.postgres.port();

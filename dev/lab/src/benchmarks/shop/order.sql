@@ -1,6 +1,7 @@
--- Follows cart.sql: confirms its reservation, and then fulfills it. Each step is one transaction that changes the reservation and its three
--- stock rows, and writes their movements and an idempotency key. pgbench fails if a step returns no row.
--- The conditions avoid `state`, so that the planner cannot prefer a partial index to the primary key.
+-- Follows cart.sql: confirms its reservation, and then fulfills it. Each step is one transaction
+-- that changes the reservation and its three stock rows, and writes their movements and an
+-- idempotency key. pgbench fails if a step returns no row. The conditions avoid `state`, so that
+-- the planner cannot prefer a partial index to the primary key.
 WITH changed AS (
     UPDATE plain.reservations SET state = 'confirmed', confirmed_at = now()
     WHERE id = :id::bigint AND confirmed_at IS NULL AND settled_at IS NULL AND expires_at > now() RETURNING id, lines

@@ -1,4 +1,5 @@
--- Creates a product and its variant in one statement, with an entry in a change feed and a stored response.
+-- Creates a product and its variant in one statement, with an entry in a change feed and a stored
+-- response.
 WITH made AS (
     INSERT INTO plain.products (id, slug, name, name_key, categories, status, listing, version, created_at, updated_at, edited_at)
     VALUES (gen_random_uuid(), gen_random_uuid()::text, 'New lamp', 'new lamp', '["Lamps"]', 'active', 'active', 1, now(), now(), now())

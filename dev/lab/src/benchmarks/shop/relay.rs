@@ -1,7 +1,7 @@
 //! A TCP proxy with a round trip of 2.5 ms.
 //!
-//! The testkit's proxy waits on tokio's timers, which round up to whole milliseconds and would about double this delay. Threads sleep
-//! more precisely.
+//! The testkit's proxy waits on tokio's timers, which round up to whole milliseconds and would
+//! about double this delay. Threads sleep more precisely.
 
 use std::io::{self, Read as _, Write as _};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -16,7 +16,8 @@ const CALIBRATION_SAMPLES: usize = 501;
 const CHUNK_BYTES: usize = 64 * 1024;
 const QUEUED_CHUNKS: usize = 256;
 
-/// Starts a proxy in front of a loopback port, and returns its own port. It listens until the process ends.
+/// Starts a proxy in front of a loopback port, and returns its own port. It listens until the
+/// process ends.
 pub(super) fn start(target: u16) -> io::Result<u16> {
     // Two releases can be compared only if their proxies have the same delay.
     static DELAY: OnceLock<Duration> = OnceLock::new();
@@ -27,7 +28,8 @@ pub(super) fn start(target: u16) -> io::Result<u16> {
     start_with(target, *DELAY.get_or_init(|| delay))
 }
 
-/// Finds the delay with which a byte takes [`ONE_WAY`]. Waking the threads takes time too, and that differs between machines.
+/// Finds the delay with which a byte takes [`ONE_WAY`]. Waking the threads takes time too, and that
+/// differs between machines.
 fn calibrate() -> io::Result<Duration> {
     let (mut client, mut server) = connected_pair(ONE_WAY)?;
     client.set_nodelay(true)?;
@@ -66,7 +68,8 @@ fn start_with(target: u16, delay: Duration) -> io::Result<u16> {
     Ok(port)
 }
 
-/// Reads and writes in separate threads, so that the delays of consecutive chunks overlap as they do on a wire.
+/// Reads and writes in separate threads, so that the delays of consecutive chunks overlap as they
+/// do on a wire.
 #[expect(clippy::disallowed_methods, reason = "the delay is the purpose")]
 fn forward(mut from: TcpStream, mut to: TcpStream, delay: Duration) -> io::Result<()> {
     to.set_nodelay(true)?;

@@ -19,7 +19,8 @@ use crate::summary::{Summary, median, ratio};
 const POOLER_CONNECTIONS: u32 = 20;
 const REQUESTS_PER_CHECKOUT: f64 = 3.0;
 const FIRST_DAY_RATE: f64 = 200.0;
-/// Factors by which the shop day's rate approaches its limit, and the factor by which it moves while it is measured.
+/// Factors by which the shop day's rate approaches its limit, and the factor by which it moves
+/// while it is measured.
 const APPROACH: [f64; 4] = [2.0, 1.6, 1.4, 1.2];
 const STEP: f64 = 1.15;
 
@@ -38,8 +39,9 @@ pub(crate) struct Options {
     /// Duration of each load in seconds. The shop day takes three times as long.
     #[arg(long, default_value_t = 1)]
     seconds: u32,
-    /// Measures only the cases whose names contain one of these strings: `network/{checkout,day,cart,bestsellers}`,
-    /// `pooler/{checkout,cart}` and `{loopback,sqlite}/{availability,cart,order,reprice,create,page}`.
+    /// Measures only the cases whose names contain one of these strings:
+    /// `network/{checkout,day,cart,bestsellers}`, `pooler/{checkout,cart}` and
+    /// `{loopback,sqlite}/{availability,cart,order,reprice,create,page}`.
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
     /// Directory for the results.
@@ -79,7 +81,8 @@ impl Setup {
         }
     }
 
-    /// Lists the selected cases, each with the multiple of the previous release's speed that it should reach.
+    /// Lists the selected cases, each with the multiple of the previous release's speed that it
+    /// should reach.
     fn cases(self, only: &[String]) -> Vec<(Case, f64)> {
         use Case::{Availability, Bestsellers, Cart, Checkout, Create, Day, Order, Page, Reprice};
         let mut cases = match self {
@@ -249,7 +252,8 @@ async fn compare(
             for release in order(round.into()) {
                 let shop = &shops[release];
                 results[release].measure(shop, &shop.servers, &traffic)?;
-                // A writer's search waits for the index, whose work would otherwise slow down the other release.
+                // A writer's search waits for the index, whose work would otherwise slow down the
+                // other release.
                 shop.server()
                     .call("GET", "/v1/search?limit=1", &shop.writer, "")
                     .await?;
@@ -288,7 +292,8 @@ fn order(round: usize) -> [usize; 2] {
     [round % 2, (round + 1) % 2]
 }
 
-/// Raises each release's rate after a fast day, and lowers it after a slow one. Returns the rates of the measured rounds.
+/// Raises each release's rate after a fast day, and lowers it after a slow one. Returns the rates
+/// of the measured rounds.
 async fn highest_day_rates(
     shops: &[Shop<'_>; 2],
     options: &Options,

@@ -1,4 +1,5 @@
--- Tables that a team would write by hand. The products and variants have our indexes and the same rows.
+-- Tables that a team would write by hand. The products and variants have our indexes and the same
+-- rows.
 CREATE SCHEMA plain;
 CREATE TABLE plain.products (LIKE stanchion_catalog.products INCLUDING ALL EXCLUDING GENERATED);
 INSERT INTO plain.products TABLE stanchion_catalog.products;
@@ -9,7 +10,8 @@ CREATE TABLE plain.stock (
     confirmed bigint NOT NULL DEFAULT 0
 ) WITH (fillfactor = 20);
 INSERT INTO plain.stock SELECT 'S-' || n, 1000000, 0, 1 FROM generate_series(1, 20000) AS n;
--- Do not analyze this table while it is empty, or the prepared statements would scan it instead of using its primary key.
+-- Do not analyze this table while it is empty, or the prepared statements would scan it instead of
+-- using its primary key.
 CREATE TABLE plain.reservations (
     id bigserial PRIMARY KEY, lines jsonb NOT NULL, expires_at timestamptz NOT NULL,
     state text NOT NULL DEFAULT 'held', confirmed_at timestamptz, settled_at timestamptz

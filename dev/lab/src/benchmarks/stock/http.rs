@@ -9,7 +9,8 @@ const CONNECTIONS: u32 = 256;
 const LEAST_PER_SECOND: f64 = 10_000.0;
 const LONGEST_P99_MS: f64 = 100.0;
 const WARM_UP_SECONDS: u32 = 2;
-/// Shortest measurement, in seconds. It is longer than a cell, because the benchmark checks its p99.
+/// Shortest measurement, in seconds. It is longer than a cell, because the benchmark checks its
+/// p99.
 const LEAST_SECONDS: u32 = 5;
 
 pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {

@@ -7,7 +7,8 @@ use super::cells::{CLIENTS, Cell, Spread};
 use super::ledger::Ledger;
 use crate::database::Database;
 
-/// The cells of one database. All strategies run one after another, so that they see the same state of the machine.
+/// The cells of one database. All strategies run one after another, so that they see the same state
+/// of the machine.
 fn cells(database: Database, spread: Spread) -> impl Iterator<Item = Cell> {
     CLIENTS.into_iter().flat_map(move |clients| {
         Strategy::ALL.map(|method| Cell {

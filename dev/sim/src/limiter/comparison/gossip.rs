@@ -1,4 +1,5 @@
-//! Servers that keep the limiter's own accounts and counters, and send their totals directly to each other.
+//! Servers that keep the limiter's own accounts and counters, and send their totals directly to
+//! each other.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;

@@ -81,7 +81,8 @@ impl Redis {
         self.calls.swap(0, Ordering::Relaxed)
     }
 
-    /// Cuts off the primary together with every second server, promotes the replica, and ends the partition.
+    /// Cuts off the primary together with every second server, promotes the replica, and ends the
+    /// partition.
     pub(super) async fn fail_over(self: Arc<Self>) {
         self.time.pass(BEFORE_PARTITION).await;
         self.is_partitioned.store(true, Ordering::Relaxed);

@@ -1,8 +1,9 @@
 //! A stock backend without faults, which has the same round trips as the one for PostgreSQL.
 //!
-//! A transaction takes two of them. The first locks the rows and reads them, and the second writes and commits. A row therefore stays
-//! locked for one round trip and a commit. An optimistic write also locks first, and learns of its conflict in the second round trip. A
-//! batch with a single order needs only one statement.
+//! A transaction takes two of them. The first locks the rows and reads them, and the second writes
+//! and commits. A row therefore stays locked for one round trip and a commit. An optimistic write
+//! also locks first, and learns of its conflict in the second round trip. A batch with a single
+//! order needs only one statement.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

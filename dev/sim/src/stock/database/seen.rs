@@ -25,8 +25,9 @@ pub(crate) struct Seen {
 }
 
 impl Seen {
-    /// The decisions of a batch. A plan that changes rows or reservations takes effect at its commit, which releases their locks.
-    /// Every other decision takes effect at the time of its read.
+    /// The decisions of a batch. A plan that changes rows or reservations takes effect at its
+    /// commit, which releases their locks. Every other decision takes effect at the time of its
+    /// read.
     pub(crate) fn decisions(
         &self,
         server: usize,
@@ -42,7 +43,8 @@ impl Seen {
                 None => (true, 0),
             };
             let decided = (command.clone(), outcome.clone());
-            // A decision with an earlier position may stand between two commands of the same commit.
+            // A decision with an earlier position may stand between two commands of the same
+            // commit.
             let mut earlier = decisions.iter_mut();
             let same = earlier.find(|one| (one.is_commit, one.position) == (is_commit, position));
             match same {
@@ -71,7 +73,8 @@ impl Seen {
         decisions
     }
 
-    /// The position of a command that takes effect before the commit; `None` if it takes effect at the commit.
+    /// The position of a command that takes effect before the commit; `None` if it takes effect at
+    /// the commit.
     fn earlier(&self, command: &Command, outcome: &Outcome, plan: &Plan) -> Option<usize> {
         let is_there = |sku: &str| {
             let written = plan.rows.iter().any(|(_, row)| row.sku == sku);

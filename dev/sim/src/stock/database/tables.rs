@@ -91,7 +91,8 @@ impl Tables {
         (before - self.requests.len()) as u64
     }
 
-    /// Checks the unique keys and the expectations of a plan. The bounds of the rows are left to the oracle, which is the stricter judge.
+    /// Checks the unique keys and the expectations of a plan. The bounds of the rows are left to
+    /// the oracle, which is the stricter judge.
     pub(super) fn check(&self, plan: &Plan, wrong: Option<Wrong>) -> Result<(), StoreError> {
         let version = |sku: &str| self.rows.get(sku).map_or(0, |row| row.version);
         let met = plan

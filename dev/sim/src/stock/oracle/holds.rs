@@ -1,7 +1,7 @@
 //! The rules for the units that a reservation gets.
 //!
-//! The oracle does not allocate units a second time. It takes the allocations that the ledger has chosen, and checks that they were
-//! allowed, and that a refusal was necessary.
+//! The oracle does not allocate units a second time. It takes the allocations that the ledger has
+//! chosen, and checks that they were allowed, and that a refusal was necessary.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,7 +22,8 @@ pub(super) struct Cart<'a> {
     pub(super) may_backorder: bool,
     pub(super) rows: &'a BTreeMap<String, StockRow>,
     pub(super) uncounted: &'a BTreeSet<String>,
-    /// Whether it is being paid for, so that it needs the units of all SKUs that are counted by now.
+    /// Whether it is being paid for, so that it needs the units of all SKUs that are counted by
+    /// now.
     pub(super) is_paid: bool,
     /// Whether it was confirmed before.
     pub(super) is_order: bool,
@@ -155,7 +156,8 @@ impl Cart<'_> {
         Ok(())
     }
 
-    /// Checks that the cart cannot be served, and that it could with the quantities that the refusal offers.
+    /// Checks that the cart cannot be served, and that it could with the quantities that the
+    /// refusal offers.
     pub(super) fn check_refusal(&self, short: &[Short]) -> Result<(), String> {
         if self.fits(&[]) || !self.fits(short) {
             return Err("the cart fits, or the offered one does not".to_owned());
@@ -175,7 +177,8 @@ impl Cart<'_> {
         Ok(())
     }
 
-    /// A line that does not grow keeps its record. Any other follows the current bundle and switches.
+    /// A line that does not grow keeps its record. Any other follows the current bundle and
+    /// switches.
     fn recipe<'a>(&'a self, sku: &'a str) -> Recipe<'a> {
         let kept = |old: &&HeldLine| old.sku == sku && self.wanted.quantity_of(sku) <= old.quantity;
         let part = |sku: &'a str, quantity| (sku, quantity, !self.uncounted.contains(sku));
@@ -194,7 +197,8 @@ impl Cart<'_> {
         }
     }
 
-    /// The units of each SKU that the cart needs beyond those that it holds, if some lines are `reduced`.
+    /// The units of each SKU that the cart needs beyond those that it holds, if some lines are
+    /// `reduced`.
     fn growth(&self, reduced: &[Short]) -> BTreeMap<&str, i64> {
         let mut growth = BTreeMap::new();
         for ((sku, _), units) in placed(self.old) {

@@ -37,7 +37,8 @@ fn in_order<'a>(movements: impl IntoIterator<Item = &'a Movement>) -> Vec<&'a Mo
     movements
 }
 
-/// Checks that the units on hand are the sum of the movements, that only unshipped orders have units, and that versions have no gap.
+/// Checks that the units on hand are the sum of the movements, that only unshipped orders have
+/// units, and that versions have no gap.
 fn sums(row: &StockRow, left: &Left) -> Result<(), String> {
     let movements = in_order(left.movements.iter().filter(|one| one.sku == row.sku));
     let moved: i64 = movements.iter().map(|one| one.on_hand_delta).sum();

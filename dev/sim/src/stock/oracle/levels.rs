@@ -119,7 +119,8 @@ impl Model {
         *latest = at.max(*latest);
     }
 
-    /// Returns how many of the units that leave were on hand. If there were fewer, this supersedes all earlier counts.
+    /// Returns how many of the units that leave were on hand. If there were fewer, this supersedes
+    /// all earlier counts.
     pub(super) fn take_from_shelf(&mut self, sku: &str, location: &str, units: i64) -> i64 {
         let on_hand = self.row(sku).on_hand_at(location);
         if units > on_hand {

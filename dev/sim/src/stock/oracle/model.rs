@@ -29,9 +29,11 @@ pub(super) struct Model {
     /// The time and the switches that the current decision has read.
     pub(super) now: Timestamp,
     uncounted: BTreeSet<String>,
-    /// The rows that the current commit has read but does not write. Without locks, they may have changed since.
+    /// The rows that the current commit has read but does not write. Without locks, they may have
+    /// changed since.
     only_read: BTreeMap<String, StockRow>,
-    /// The movements of reservations that the current commit writes, and that no command has explained yet.
+    /// The movements of reservations that the current commit writes, and that no command has
+    /// explained yet.
     unexplained: VecDeque<Movement>,
     /// The outcome that the ledger has reported for the current command.
     told: Option<Outcome>,
@@ -68,8 +70,8 @@ impl Model {
             .collect();
     }
 
-    /// The expected outcome of a command. A key that expires during the transaction may count or not; `told` is the actual
-    /// outcome, which shows it.
+    /// The expected outcome of a command. A key that expires during the transaction may count or
+    /// not; `told` is the actual outcome, which shows it.
     pub(super) fn respond(
         &mut self,
         decision: &Decision,
@@ -81,7 +83,8 @@ impl Model {
         if self.puts_off(command, told) {
             return told.clone();
         }
-        // This refusal only asks the caller to check the products and to continue with the same key, so it neither reads nor uses it.
+        // This refusal only asks the caller to check the products and to continue with the same
+        // key, so it neither reads nor uses it.
         let is_interim = matches!(told, Outcome::Refused(Refusal::Expired { .. }));
         let Some(key) = command.key.as_ref().filter(|_| !is_interim) else {
             return self.act(&command.action);
@@ -108,8 +111,9 @@ impl Model {
         outcome
     }
 
-    /// Whether the ledger has put off a command for a good reason: it has not asked for all components of a bundle, or another one has
-    /// changed its reservation. The only effect is that an overdue cart expires, if the command has its rows.
+    /// Whether the ledger has put off a command for a good reason: it has not asked for all
+    /// components of a bundle, or another one has changed its reservation. The only effect is that
+    /// an overdue cart expires, if the command has its rows.
     fn puts_off(&mut self, command: &Command, told: &Outcome) -> bool {
         let seen = match &command.action {
             Action::Update { seen, .. } => Some(seen),
@@ -209,7 +213,8 @@ impl Model {
         })
     }
 
-    /// Takes over the lines that the ledger has chosen for a reservation, or its refusal for short ones, after a `check`.
+    /// Takes over the lines that the ledger has chosen for a reservation, or its refusal for short
+    /// ones, after a `check`.
     pub(super) fn adopt(
         &mut self,
         before: &Reservation,
@@ -270,8 +275,8 @@ impl Model {
         rows
     }
 
-    /// The units that the current shipment books at a SKU's location without taking them from the shelf. [`Self::book`] allows that
-    /// only for uncounted SKUs.
+    /// The units that the current shipment books at a SKU's location without taking them from the
+    /// shelf. [`Self::book`] allows that only for uncounted SKUs.
     pub(super) fn shipped_without_stock(
         &self,
         before: &Reservation,
@@ -293,8 +298,9 @@ impl Model {
         units
     }
 
-    /// Applies the ledger's movements for the change of a reservation. They must add up to the difference of its promises and the
-    /// `physical` changes, and each of them must keep the guarantees.
+    /// Applies the ledger's movements for the change of a reservation. They must add up to the
+    /// difference of its promises and the `physical` changes, and each of them must keep the
+    /// guarantees.
     pub(super) fn book(
         &mut self,
         before: &Reservation,
@@ -316,7 +322,8 @@ impl Model {
                 }
             }
         }
-        // A cart that is confirmed and shipped at once can balance before its last movement, if the shelf is empty.
+        // A cart that is confirmed and shipped at once can balance before its last movement, if the
+        // shelf is empty.
         let mut unshipped = shipped_units(after) - shipped_units(before);
         while unshipped > 0 || missing.values().any(|delta| !delta.is_empty()) {
             let is_own =

@@ -1,7 +1,8 @@
-//! The rules for units that are promised already: their confirmation, move, cancellation and shipment.
+//! The rules for units that are promised already: their confirmation, move, cancellation and
+//! shipment.
 //!
-//! As for a cart, the oracle checks the ledger's choice, and that a refusal was necessary. That each target had the units is checked
-//! with the movements.
+//! As for a cart, the oracle checks the ledger's choice, and that a refusal was necessary. That
+//! each target had the units is checked with the movements.
 
 use std::collections::BTreeMap;
 
@@ -39,7 +40,8 @@ pub(super) fn adds_up(line: &HeldLine) -> Result<(), String> {
     Ok(())
 }
 
-/// Checks the payment of a held cart. It keeps its units as far as the shelves cover them beside the confirmed ones.
+/// Checks the payment of a held cart. It keeps its units as far as the shelves cover them beside
+/// the confirmed ones.
 pub(super) fn check_confirmation(cart: &Cart<'_>, told: Told<'_>) -> Result<(), String> {
     let cart = &cart.at_payment();
     let lines = match told {
@@ -48,7 +50,8 @@ pub(super) fn check_confirmation(cart: &Cart<'_>, told: Told<'_>) -> Result<(), 
             return require_reason(short, |sku| {
                 let row = row(cart.rows, sku);
                 let may_backorder = cart.may_backorder && row.backorder_limit > 0;
-                // If only some of its parts were counted, the refusal does not show which units the others had taken.
+                // If only some of its parts were counted, the refusal does not show which units the
+                // others had taken.
                 let is_contested = cart.is_newly_counted(sku) && HeldLine::units(cart.old, sku) > 0;
                 cart.needs(sku) > row.on_hand + row.backorder_limit - row.confirmed
                     || cart.lacks(sku)
@@ -68,7 +71,8 @@ pub(super) fn check_confirmation(cart: &Cart<'_>, told: Told<'_>) -> Result<(), 
     Ok(())
 }
 
-/// Checks that the unshipped units have moved to the locations of a reservation, and that no others have.
+/// Checks that the unshipped units have moved to the locations of a reservation, and that no others
+/// have.
 pub(super) fn check_move(cart: &Cart<'_>, told: Told<'_>) -> Result<(), String> {
     let is_allowed = |place| cart.may_backorder || cart.locations.contains(&place);
     let outside = |lines, sku: &str| -> i64 {
@@ -139,12 +143,14 @@ fn check_same_shipments(cart: &Cart<'_>, lines: &[HeldLine]) -> Result<(), Strin
 pub(super) struct Shipment<'a> {
     pub(super) named: Option<&'a Lines>,
     pub(super) location: Option<&'a str>,
-    /// The locations whose free units may replace backorders, or the units at another location than the named one.
+    /// The locations whose free units may replace backorders, or the units at another location than
+    /// the named one.
     pub(super) suppliers: Vec<&'a str>,
 }
 
 impl Shipment<'_> {
-    /// Checks that the named units have left, or at least one, and that they left from the right locations.
+    /// Checks that the named units have left, or at least one, and that they left from the right
+    /// locations.
     pub(super) fn check_lines(&self, cart: &Cart<'_>, lines: &[HeldLine]) -> Result<(), String> {
         cart.check_contents(lines)?;
         for line in lines {
@@ -184,7 +190,8 @@ impl Shipment<'_> {
             |part: &HeldLine| uncovered(cart, &part.sku) > 0 || cart.is_newly_counted(&part.sku);
         let has_limit = |sku: &str| row(cart.rows, sku).backorder_limit > 0;
         match state {
-            // The refusal does not show where the new hold had its units, which matters for a named location and for backorders.
+            // The refusal does not show where the new hold had its units, which matters for a named
+            // location and for backorders.
             State::Expired if self.location.is_some() => Ok(()),
             State::Expired => cart
                 .check_refusal(short)
@@ -215,7 +222,8 @@ impl Shipment<'_> {
         missing > free(&row(cart.rows, sku), &self.suppliers)
     }
 
-    /// Whether a location that may have sent the parcel has units of a SKU that are allocated to no reservation.
+    /// Whether a location that may have sent the parcel has units of a SKU that are allocated to no
+    /// reservation.
     pub(super) fn has_free_units(&self, sku: &str, rows: &Rows) -> bool {
         let row = row(rows, sku);
         let mut locations = row.locations();

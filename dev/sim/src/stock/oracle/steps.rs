@@ -42,7 +42,8 @@ impl Model {
                 reservation: before,
             });
         }
-        // The version of a cart stays good for its payment. A repeated step may name the version before its first attempt.
+        // The version of a cart stays good for its payment. A repeated step may name the version
+        // before its first attempt.
         let is_for_cart = before.confirmed_at.is_none() || matches!(step, Step::Confirm { .. });
         let oldest = before.held_version.filter(|_| is_for_cart);
         let oldest = oldest.unwrap_or(before.version - i64::from(is_done));

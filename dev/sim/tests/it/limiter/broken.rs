@@ -2,7 +2,8 @@ use stanchion_sim::limiter::{Simulation, Wrong, check};
 
 use crate::seeds::known_first;
 
-/// Number of seeds within which the oracle must detect each defect. One seed in 65 shows the rarest, `NeverFenced`.
+/// Number of seeds within which the oracle must detect each defect. One seed in 65 shows the
+/// rarest, `NeverFenced`.
 const SEEDS: u64 = 300;
 
 /// Returns a seed that shows a defect.

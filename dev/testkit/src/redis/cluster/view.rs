@@ -55,7 +55,8 @@ impl Entry<'_> {
         self.flags.split(',').any(|own| own == flag)
     }
 
-    // A slot that is being moved is listed twice: in its range, and in brackets, which are ignored here.
+    // A slot that is being moved is listed twice: in its range, and in brackets, which are ignored
+    // here.
     fn holds(&self, slot: u16) -> bool {
         self.slots.iter().any(|range| {
             let (first, last) = range.split_once('-').unwrap_or((range, range));

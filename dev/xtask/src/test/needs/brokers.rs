@@ -1,4 +1,5 @@
-//! Installation of the message brokers, each into its own directory of the tools, and of MongoDB for their examples.
+//! Installation of the message brokers, each into its own directory of the tools, and of MongoDB
+//! for their examples.
 
 use std::fs;
 use std::path::Path;
@@ -9,7 +10,8 @@ use anyhow::ensure;
 use super::{JDK, MAVEN, is_in_path};
 use crate::shell;
 
-/// Package of conda-forge. Debian 12 has version 3.10, which lacks the default delivery limit that the tests check.
+/// Package of conda-forge. Debian 12 has version 3.10, which lacks the default delivery limit that
+/// the tests check.
 const RABBITMQ: &str = "rabbitmq-server=4.*";
 /// Package of conda-forge. Debian has none.
 const MONGODB: &str = "mongodb=8.*";
@@ -59,8 +61,8 @@ pub(super) fn provide_jars(name: &str, project: &str, tools: &Path) -> anyhow::R
     })
 }
 
-/// Installs into a new directory, unless it has a complete installation of this `version`. A file marks the completion, because a conda
-/// environment cannot be renamed afterwards.
+/// Installs into a new directory, unless it has a complete installation of this `version`. A file
+/// marks the completion, because a conda environment cannot be renamed afterwards.
 pub(super) fn provide_directory(
     directory: &Path,
     version: &str,

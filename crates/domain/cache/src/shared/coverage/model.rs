@@ -1,7 +1,9 @@
-//! All states of a database, of the values that other servers can have stored in Redis, and of one server that reads them.
+//! All states of a database, of the values that other servers can have stored in Redis, and of one
+//! server that reads them.
 //!
-//! Redis returns any value of the key that was ever stored. A value that the server accepts must contain all changes that the server
-//! has applied, and none that the database does not have. Deliberately wrong variants show that the search finds other values.
+//! Redis returns any value of the key that was ever stored. A value that the server accepts must
+//! contain all changes that the server has applied, and none that the database does not have.
+//! Deliberately wrong variants show that the search finds other values.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
@@ -113,7 +115,8 @@ impl World {
         world
     }
 
-    /// Adds the values that other servers can store now. Each of them can have read the feed long before its load.
+    /// Adds the values that other servers can store now. Each of them can have read the feed long
+    /// before its load.
     fn share(&mut self, variant: Variant) {
         let at = self.database.snapshot();
         let finished_before = match variant {
@@ -237,7 +240,8 @@ impl World {
         is_possible.then_some(world)
     }
 
-    /// A value that the server accepts although it is outdated, or from another history of the database.
+    /// A value that the server accepts although it is outdated, or from another history of the
+    /// database.
     fn wrong_value(&self, variant: Variant) -> Option<(u64, u64, Changes)> {
         let server = self.server.as_ref()?;
         let range = &server.range;

@@ -173,7 +173,8 @@ fn an_item_from_the_index_equals_that_of_a_list() {
     assert!(full.variants[0].current_sale().is_some());
     let disabled = patched(&lamp(), json!({"enabled": false}));
 
-    // Comparing the text of each field also checks the order of keys within it, and the digits of numbers.
+    // Comparing the text of each field also checks the order of keys within it, and the digits of
+    // numbers.
     let fields = |item: String| {
         let fields: BTreeMap<&str, &RawValue> = serde_json::from_str(&item).unwrap();
         format!("{fields:?}")

@@ -138,7 +138,8 @@ impl Batch {
         Ok(())
     }
 
-    /// Deletes a product that the action has created. If that is impossible, it hides the product, which may have a wrong price.
+    /// Deletes a product that the action has created. If that is impossible, it hides the product,
+    /// which may have a wrong price.
     fn revert_creation(
         &self,
         product: Product,
@@ -187,7 +188,8 @@ impl Batch {
         }
     }
 
-    /// Leaves out a slug or a SKU that another product has taken, so that it does not block the undo of a price.
+    /// Leaves out a slug or a SKU that another product has taken, so that it does not block the
+    /// undo of a price.
     fn skip_taken_names(&self, fields: &mut Vec<FieldDiff>, planned: &mut Planned) {
         let own_id = planned.product_id;
         fields.retain(|diff| {
@@ -233,7 +235,8 @@ impl Batch {
         Ok(())
     }
 
-    /// Prepares a write in which returning variants keep their ids. It checks the SKUs, so that a preview can name a conflict.
+    /// Prepares a write in which returning variants keep their ids. It checks the SKUs, so that a
+    /// preview can name a conflict.
     fn prepare_undo(
         &self,
         product: &Product,
@@ -299,7 +302,8 @@ pub(super) fn previous_components(diff: &FieldDiff) -> Vec<&str> {
         .collect()
 }
 
-/// Whether a partial undo would give the variants different options, such as `Size` for the old ones and `Length` for a newer one.
+/// Whether a partial undo would give the variants different options, such as `Size` for the old
+/// ones and `Length` for a newer one.
 fn mixes_options(product: &Product, input: &ProductInput, planned: &Planned) -> bool {
     !planned.skips.is_empty()
         && share_options(product.variants.iter().map(|variant| &variant.fields))

@@ -26,7 +26,8 @@ impl PriceEdit {
         }
     }
 
-    /// Returns a variant's new entry in a market; `None` if it has no price there that this edit can start from.
+    /// Returns a variant's new entry in a market; `None` if it has no price there that this edit
+    /// can start from.
     pub(super) fn changed_entry(
         self,
         variant: &VariantFields,
@@ -57,10 +58,12 @@ impl PriceEdit {
         Some(entry)
     }
 
-    /// Whether a market's shoppers will not get the sale that this edit starts, or will still get one after it has ended a sale. For
-    /// example, the shop's sale does not reach a variant with its own price in dollars.
+    /// Whether a market's shoppers will not get the sale that this edit starts, or will still get
+    /// one after it has ended a sale. For example, the shop's sale does not reach a variant with
+    /// its own price in dollars.
     ///
-    /// `variant` is the result of the edit. `is_market_edit` says whether the edit has changed this market, and not the shop.
+    /// `variant` is the result of the edit. `is_market_edit` says whether the edit has changed this
+    /// market, and not the shop.
     pub(crate) fn misses(
         self,
         variant: &VariantFields,
@@ -100,7 +103,8 @@ impl PriceEdit {
     }
 }
 
-/// A discount that is lost in the rounding starts no sale, so it must not end the running one either.
+/// A discount that is lost in the rounding starts no sale, so it must not end the running one
+/// either.
 fn start(sale: &mut Option<Sale>, regular: i64, discount: i64, dates: Sale) {
     let price = scale(regular, -discount);
     if price < regular {

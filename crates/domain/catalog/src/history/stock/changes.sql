@@ -1,5 +1,5 @@
--- Reads the changes that the action $1 has made to the stock of the products $2, which range from $4 to $5. The result ends once it has
--- $3 bytes, but never within a product.
+-- Reads the changes that the action $1 has made to the stock of the products $2, which range from
+-- $4 to $5. The result ends once it has $3 bytes, but never within a product.
 SELECT c.product_id, c.sku, c.name, c.diff, c.found, c.undone_by IS NOT NULL AS is_undone,
     (
         SELECT 1 FROM stanchion_catalog.stock_changes

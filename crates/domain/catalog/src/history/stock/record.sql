@@ -1,4 +1,5 @@
--- Stores stock changes of the action $1. $2 is a JSON array with the product id, the SKU, the version and the diff of each.
+-- Stores stock changes of the action $1. $2 is a JSON array with the product id, the SKU, the
+-- version and the diff of each.
 INSERT INTO stanchion_catalog.stock_changes (action_id, product_id, sku, version, diff, name)
 SELECT $1, new.*, coalesce((SELECT name FROM stanchion_catalog.products WHERE id = new.product_id), '')
 FROM (

@@ -1,4 +1,5 @@
-//! The translations of options and attributes. "Red" stays the value in filters and links, and is translated once for the whole shop.
+//! The translations of options and attributes. "Red" stays the value in filters and links, and is
+//! translated once for the whole shop.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -80,7 +81,8 @@ impl Labels {
         self.group(name)?.value_label(value)
     }
 
-    /// Iterates over the name, the value and the text of each label. The label of a name has no value.
+    /// Iterates over the name, the value and the text of each label. The label of a name has no
+    /// value.
     pub fn iter(&self) -> impl Iterator<Item = (&str, Option<&str>, &str)> {
         self.0.values().flat_map(|group| {
             let name = group.name.as_str();
@@ -109,7 +111,8 @@ impl Labels {
             .collect()
     }
 
-    /// Changes the labels that a JSON Merge Patch (RFC 7396) of a [`LabelMap`] names, and returns the invalid ones.
+    /// Changes the labels that a JSON Merge Patch (RFC 7396) of a [`LabelMap`] names, and returns
+    /// the invalid ones.
     pub fn merge(&mut self, patch: &Map<String, Value>) -> Vec<FieldError> {
         let mut errors = Vec::new();
         for (name, sent) in removals_first(patch) {
@@ -201,7 +204,8 @@ impl Group {
     }
 }
 
-/// With this order, `{"Red": "Rouge", "red": null}` corrects a spelling instead of removing the label.
+/// With this order, `{"Red": "Rouge", "red": null}` corrects a spelling instead of removing the
+/// label.
 fn removals_first(patch: &Map<String, Value>) -> impl Iterator<Item = (&String, &Value)> {
     let removals = patch.iter().filter(|(_, sent)| sent.is_null());
     removals.chain(patch.iter().filter(|(_, sent)| !sent.is_null()))

@@ -5,9 +5,11 @@ use serde::{Deserialize, Serialize};
 
 const MAX_LENGTH: usize = 35;
 
-/// A language tag of BCP 47 (RFC 5646) in its usual spelling, such as `fr`, `fr-CH` or `zh-Hant-TW`.
+/// A language tag of BCP 47 (RFC 5646) in its usual spelling, such as `fr`, `fr-CH` or
+/// `zh-Hant-TW`.
 ///
-/// It has a language and optionally a script, a region and variants, but no extensions. Only its form is checked, not the registry.
+/// It has a language and optionally a script, a region and variants, but no extensions. Only its
+/// form is checked, not the registry.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String")]
 pub struct LanguageTag(String);
@@ -18,7 +20,8 @@ pub struct LanguageTag(String);
 pub struct InvalidLanguageTag;
 
 impl LanguageTag {
-    /// The tag for an undetermined language. It marks a view that has only original texts, so no locale can have it.
+    /// The tag for an undetermined language. It marks a view that has only original texts, so no
+    /// locale can have it.
     pub const ORIGINAL: &str = "und";
 
     /// Returns the whole tag.
@@ -31,9 +34,11 @@ impl LanguageTag {
         self.0.split('-').next().unwrap_or_default()
     }
 
-    /// Iterates over the tag and its shorter forms, as in the lookup of RFC 4647: `zh-Hant-TW`, `zh-Hant` and `zh`.
+    /// Iterates over the tag and its shorter forms, as in the lookup of RFC 4647: `zh-Hant-TW`,
+    /// `zh-Hant` and `zh`.
     ///
-    /// Browsers in Taiwan, Hong Kong and Macau name no script, but read the traditional one, so `zh-Hant` follows their tags too.
+    /// Browsers in Taiwan, Hong Kong and Macau name no script, but read the traditional one, so
+    /// `zh-Hant` follows their tags too.
     pub fn with_parents(&self) -> impl Iterator<Item = &str> {
         std::iter::successors(Some(self.as_str()), |tag| match *tag {
             "zh-TW" | "zh-HK" | "zh-MO" => Some("zh-Hant"),

@@ -29,7 +29,8 @@ impl Rate {
         u128::from(self.0.abs_diff(earlier.0)) * 100 > u128::from(earlier.0) * u128::from(percent)
     }
 
-    /// Converts minor units between currencies with these numbers of decimal places. It rounds half up, but makes nothing free.
+    /// Converts minor units between currencies with these numbers of decimal places. It rounds half
+    /// up, but makes nothing free.
     pub(super) fn convert(self, amount: i64, from: u32, to: u32) -> Option<i64> {
         let scaled_rate = u128::from(self.0) * u128::from(10_u32.pow(to));
         let exact = u128::try_from(amount).ok()?.checked_mul(scaled_rate)?;
@@ -86,15 +87,17 @@ impl From<Rate> for String {
     }
 }
 
-/// Price endings, such as 26.90 and 27.90. A regular price goes up to the next one and a sale price down, so that "20 % off" never
-/// shrinks. A price that would move by more than 10 % stays as it is.
+/// Price endings, such as 26.90 and 27.90. A regular price goes up to the next one and a sale price
+/// down, so that "20 % off" never shrinks. A price that would move by more than 10 % stays as it
+/// is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Rounding {
     /// Distance between two prices in minor units, 1 to 10^9.
     #[schema(minimum = 1, maximum = 1_000_000_000, example = 100)]
     pub step: u32,
-    /// What remains of a price after the last full step. It must be below `step`, and the default is 0.
+    /// What remains of a price after the last full step. It must be below `step`, and the default
+    /// is 0.
     #[serde(default)]
     #[schema(maximum = 999_999_999, example = 90)]
     pub ending: u32,

@@ -13,7 +13,8 @@ fn switzerland(follows_sales: bool) -> MarketFields {
     )
 }
 
-/// Returns the regular price and the amount to pay in 2027, for a variant that the shop has reduced from 29.00 to 19.00 EUR.
+/// Returns the regular price and the amount to pay in 2027, for a variant that the shop has reduced
+/// from 29.00 to 19.00 EUR.
 fn prices(market: &MarketFields, own: Value) -> Option<(i64, i64)> {
     let shop = ShopPrice {
         regular_price: 2900,

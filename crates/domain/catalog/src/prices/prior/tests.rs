@@ -14,8 +14,8 @@ fn day(number: i64) -> Timestamp {
 /// A regular price, a sale's price, start and end, and the end of the period.
 type Prices = (i64, Option<[i64; 3]>, i64);
 
-/// Returns the prior price of a variant that was created on day 0. Each publication has the start and the end of its previous time, and
-/// the start of its current one.
+/// Returns the prior price of a variant that was created on day 0. Each publication has the start
+/// and the end of its previous time, and the start of its current one.
 fn prior_price(periods: &[Prices], own: [i64; 3], product: [i64; 3]) -> Option<PriorPrice> {
     let mut periods = periods.iter().map(|&(regular_price, sale, until)| Period {
         regular_price,

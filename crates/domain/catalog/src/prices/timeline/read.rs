@@ -16,7 +16,8 @@ use crate::row::read_sale;
 use crate::sql::{json, statement};
 use crate::{Catalog, Market, MarketEntry, PriorPrice, Sale, Variant};
 
-/// How far before a variant's last edit the first read starts. That is enough unless the sale was already weeks old at that edit.
+/// How far before a variant's last edit the first read starts. That is enough unless the sale was
+/// already weeks old at that edit.
 const FIRST_LOOKBACK: Duration = Duration::from_hours(60 * 24);
 
 pub(crate) static REPLACED: Statement =
@@ -41,8 +42,9 @@ struct Replaced {
 }
 
 impl Catalog {
-    /// Reads what the variants' prior prices need; `None` if they have too many previous prices. Only those rows tell when a sale began, so
-    /// this starts with the recent ones, and looks further back for the variants that need it.
+    /// Reads what the variants' prior prices need; `None` if they have too many previous prices.
+    /// Only those rows tell when a sale began, so this starts with the recent ones, and looks
+    /// further back for the variants that need it.
     pub(crate) async fn timelines(
         &self,
         mut wanted: Vec<PublicVariant<'_>>,
@@ -78,7 +80,8 @@ impl Catalog {
         Ok(Some(timelines))
     }
 
-    /// Reads a variant's timeline since its creation, or else that of its last [`MAX_PERIODS`] previous prices.
+    /// Reads a variant's timeline since its creation, or else that of its last [`MAX_PERIODS`]
+    /// previous prices.
     pub(crate) async fn whole_timeline(
         &self,
         variant: &Variant,
@@ -105,14 +108,15 @@ impl Catalog {
 }
 
 impl PublicVariant<'_> {
-    /// Returns a timeline that starts with the last edit. That is all that a market can need if it does not exist yet.
+    /// Returns a timeline that starts with the last edit. That is all that a market can need if it
+    /// does not exist yet.
     pub(crate) fn current_timeline(self) -> PriceTimeline {
         let start = self.variant.edited.updated_at;
         build(self.variant, self.public, start, &[])
     }
 
-    /// Computes the prior price in the base currency. `periods` must cover the current sale and the 30
-    /// days before it. The oldest one seems to begin with the variant, which is harmless because
+    /// Computes the prior price in the base currency. `periods` must cover the current sale and the
+    /// 30 days before it. The oldest one seems to begin with the variant, which is harmless because
     /// earlier prices do not count. This timeline is not stored, so it needs no limit on its steps.
     pub(in crate::prices) fn prior_price_in_shop(
         self,
@@ -164,7 +168,8 @@ fn shop_prices(regular_price: i64, sale: Option<Sale>) -> MarketEntry {
     }
 }
 
-/// Builds the timeline from `start` to the moment for which the variant's prices hold. `rows` are newest first.
+/// Builds the timeline from `start` to the moment for which the variant's prices hold. `rows` are
+/// newest first.
 fn build(
     variant: &Variant,
     public: Vec<Range<Timestamp>>,

@@ -1,4 +1,5 @@
--- Reads up to $2 previous prices and market entries, newest first. $1 has a time in microseconds for each variant, after which they count.
+-- Reads up to $2 previous prices and market entries, newest first. $1 has a time in microseconds
+-- for each variant, after which they count.
 SELECT given.id, f.replaced_at, f.regular_price, f.sale_price, f.sale_starts_at, f.sale_ends_at, NULL AS market, NULL AS entry
 FROM {numbers $1} AS given CROSS JOIN
 LATERAL (SELECT * FROM --? postgres

@@ -20,7 +20,8 @@ fn steps(edits: &[(i64, Value)]) -> Steps {
     steps
 }
 
-/// Creates the timeline of a variant that has always cost 1000 in the shop, with its entries for the market.
+/// Creates the timeline of a variant that has always cost 1000 in the shop, with its entries for
+/// the market.
 fn timeline(entries: &[(i64, Value)]) -> PriceTimeline {
     let always = day(0)..LAST_TIME;
     let mut timeline = PriceTimeline {

@@ -1,7 +1,8 @@
 //! The options and images of an item in a market that sells only some of a product's variants.
 //!
-//! If the red shirt is not sold in Switzerland, the Swiss item must have neither the color nor its photo. Reading every variant's record to
-//! find that out would be slow, so the product's record says which variants each option value and each image belongs to.
+//! If the red shirt is not sold in Switzerland, the Swiss item must have neither the color nor its
+//! photo. Reading every variant's record to find that out would be slow, so the product's record
+//! says which variants each option value and each image belongs to.
 
 use std::collections::HashMap;
 
@@ -21,7 +22,8 @@ type Owners = Vec<usize>;
 pub(super) struct Assortment<'a> {
     /// The owners of each value of each option, in the order of the product's record.
     values: Vec<Owners>,
-    /// The images that an item can show. It is empty if none has owners, because all markets then show the same.
+    /// The images that an item can show. It is empty if none has owners, because all markets then
+    /// show the same.
     #[serde(borrow)]
     images: Vec<OwnedImage<'a>>,
 }
@@ -36,7 +38,8 @@ struct OwnedImage<'a> {
 }
 
 impl Assortment<'_> {
-    /// Encodes the public `options` and `ready` images of a product; `None` if any market would sell all of its variants or none.
+    /// Encodes the public `options` and `ready` images of a product; `None` if any market would
+    /// sell all of its variants or none.
     pub(super) fn encode(
         product: &Product,
         options: &[ProductOption],
@@ -94,7 +97,8 @@ impl Assortment<'_> {
         options.retain(|option| !option.values.is_empty());
     }
 
-    /// Picks the images for a variant with these `image_ids`; `None` if they are the same as in the shop itself.
+    /// Picks the images for a variant with these `image_ids`; `None` if they are the same as in the
+    /// shop itself.
     pub(super) fn pick_images(
         &self,
         image_ids: &RawValue,

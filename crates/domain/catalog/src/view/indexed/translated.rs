@@ -1,6 +1,7 @@
 //! The name and the labels of an item in a locale.
 //!
-//! They are looked up for each search, so an item is translated even if its locale has no index: a draft, or one that is being built.
+//! They are looked up for each search, so an item is translated even if its locale has no index: a
+//! draft, or one that is being built.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +14,8 @@ use crate::{Fallbacks, Scalar};
 /// A JSON object whose values stay encoded.
 type Fields<'a> = BTreeMap<Text<'a>, &'a RawValue>;
 
-/// Has the JSON of a [`LabelMap`](crate::LabelMap). It borrows its texts, because a search has hundreds of them.
+/// Has the JSON of a [`LabelMap`](crate::LabelMap). It borrows its texts, because a search has
+/// hundreds of them.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct ItemLabels<'a>(
     #[serde(serialize_with = "as_object")] Vec<(Text<'a>, ItemGroup<'a>)>,
@@ -35,7 +37,8 @@ fn as_object<S: Serializer>(
 }
 
 impl<'a> ItemLabels<'a> {
-    /// Adds the labels of a name and its values, which are decoded only if some value of that name has a label.
+    /// Adds the labels of a name and its values, which are decoded only if some value of that name
+    /// has a label.
     fn add<I: IntoIterator<Item = Text<'a>>>(
         &mut self,
         fallbacks: &'a Fallbacks,

@@ -1,9 +1,11 @@
 //! Cells that survive a spreadsheet.
 //!
-//! A spreadsheet runs `=1+1` as a formula, and saves `00123` as `123` and `1/2` as a date. An apostrophe in front keeps such a cell a text.
-//! This is also the defense against CSV injection that OWASP recommends.
+//! A spreadsheet runs `=1+1` as a formula, and saves `00123` as `123` and `1/2` as a date. An
+//! apostrophe in front keeps such a cell a text. This is also the defense against CSV injection
+//! that OWASP recommends.
 //!
-//! Our own reader trims cells, and takes the attribute `38` for a number. Double quotes around a text keep it from doing that.
+//! Our own reader trims cells, and takes the attribute `38` for a number. Double quotes around a
+//! text keep it from doing that.
 
 use encoding_rs::WINDOWS_1252;
 use serde_json::{Value, json};
@@ -30,7 +32,8 @@ pub(super) fn text(value: &Value) -> String {
     }
 }
 
-/// Writes an attribute or a list. A `|` within a value is doubled, so that it cannot be taken for a separator.
+/// Writes an attribute or a list. A `|` within a value is doubled, so that it cannot be taken for a
+/// separator.
 pub(super) fn list(value: &Value) -> String {
     let items = value
         .as_array()
@@ -74,7 +77,8 @@ pub(super) fn quote(text: &str, needs_quotes: fn(&str) -> bool) -> String {
     }
 }
 
-/// Reverses [`quote`]. The quotes that an export has put around the `stored` text do not become a part of an edited one.
+/// Reverses [`quote`]. The quotes that an export has put around the `stored` text do not become a
+/// part of an edited one.
 pub(super) fn unquote<'a>(
     cell: &'a str,
     stored: &Value,
@@ -143,7 +147,8 @@ pub(super) fn read_attribute(cell: &str, stored: &Value) -> Value {
     }
 }
 
-/// Whether a spreadsheet would take a cell for something else than a text, without the apostrophes at its start.
+/// Whether a spreadsheet would take a cell for something else than a text, without the apostrophes
+/// at its start.
 fn is_special(cell: &str) -> bool {
     let cell = cell.trim_start_matches(|c: char| c == '\'' || c.is_whitespace());
     // No spreadsheet takes a quoted text for a number.
@@ -166,7 +171,8 @@ fn is_special(cell: &str) -> bool {
             && cell.contains(char::is_numeric))
 }
 
-/// Puts an apostrophe before a text that a spreadsheet would run as a formula, or change to a number or a date.
+/// Puts an apostrophe before a text that a spreadsheet would run as a formula, or change to a
+/// number or a date.
 pub fn protect(cell: String) -> String {
     let is_integer = cell.len() <= MAX_DIGITS
         && cell
@@ -201,7 +207,8 @@ pub(super) fn is_same(cell: &str, stored: &str) -> bool {
     cell == stored || plain(cell) == plain(stored)
 }
 
-/// Describes how a spreadsheet has damaged a stored text, if a cell that differs from it looks like that.
+/// Describes how a spreadsheet has damaged a stored text, if a cell that differs from it looks like
+/// that.
 pub(super) fn damage(cell: &str, stored: &str) -> Option<&'static str> {
     let ascii =
         |text: &str| text.replace(|c: char| !c.is_ascii() || c == '?' || c.is_whitespace(), "");
@@ -231,7 +238,8 @@ pub(super) fn read_flag(cell: &str) -> Result<bool, &'static str> {
     }
 }
 
-/// Writes minor units as a decimal number. Three decimals are protected, because in many countries `1.299` is more than a thousand.
+/// Writes minor units as a decimal number. Three decimals are protected, because in many countries
+/// `1.299` is more than a thousand.
 pub fn write_amount(amount: i64, code: &str) -> String {
     let text = currency::decimal(amount, code);
     match currency::decimals(code) {
@@ -241,7 +249,8 @@ pub fn write_amount(amount: i64, code: &str) -> String {
     }
 }
 
-/// Reads a decimal number with a point or a comma into minor units. `1,299` is no amount in EUR, so it cannot be misread.
+/// Reads a decimal number with a point or a comma into minor units. `1,299` is no amount in EUR, so
+/// it cannot be misread.
 pub(super) fn read_amount(cell: &str, decimals: u32) -> Option<i64> {
     let (whole, fraction) = cell.split_once(['.', ',']).unwrap_or((cell, ""));
     let width = decimals as usize;

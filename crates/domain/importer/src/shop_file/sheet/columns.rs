@@ -12,7 +12,8 @@ pub(super) enum Part {
     Variant,
 }
 
-/// The columns in the order of an export, with the owner of each one that is simply a field. The [`PREFIXED`] ones follow.
+/// The columns in the order of an export, with the owner of each one that is simply a field. The
+/// [`PREFIXED`] ones follow.
 pub(super) const FIXED: [(&str, Option<Part>); 27] = [
     ("id", None),
     ("version", None),
@@ -59,10 +60,12 @@ pub(super) const MARKET_FIELDS: [&str; 6] = [
     "sale_ends_at",
     "currency",
 ];
-/// Another header for `regular_price`, which price lists often have. If a file has both, this one is the price that shoppers pay.
+/// Another header for `regular_price`, which price lists often have. If a file has both, this one
+/// is the price that shoppers pay.
 pub(super) const PRICE: &str = "price";
 
-/// Returns the usual spelling of a header; `None` if it is not one of ours. The name of an option or an attribute keeps its case.
+/// Returns the usual spelling of a header; `None` if it is not one of ours. The name of an option
+/// or an attribute keeps its case.
 pub(in crate::shop_file) fn column(header: &str) -> Option<String> {
     if header.eq_ignore_ascii_case("stock") {
         return Some("quantity".to_owned());

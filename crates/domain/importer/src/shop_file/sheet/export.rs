@@ -14,8 +14,8 @@ use super::cells;
 use super::columns::{FIXED, Field, MARKET_FIELDS, Part, market_column};
 use crate::shop_file::table::DELIMITERS;
 
-/// The columns that only editors get. Other exports leave out sales that are not in effect, and without the date columns, an import does
-/// not take that for their removal.
+/// The columns that only editors get. Other exports leave out sales that are not in effect, and
+/// without the date columns, an import does not take that for their removal.
 const PRIVATE: [&str; 3] = ["sale_starts_at", "sale_ends_at", "cost"];
 /// The columns that only an export with the stock has.
 const STOCK: [&str; 3] = ["exported_quantity", "quantity", "exported_at"];
@@ -23,7 +23,8 @@ const STOCK: [&str; 3] = ["exported_quantity", "quantity", "exported_at"];
 const MAX_NAMED_COLUMNS: usize = 500;
 /// Largest number of their names that an export counts.
 const MAX_NAMES: usize = 100_000;
-/// Size after which a chunk ends. Each row repeats its product's description, so the rows of one product can be hundreds of megabytes.
+/// Size after which a chunk ends. Each row repeats its product's description, so the rows of one
+/// product can be hundreds of megabytes.
 const CHUNK_BYTES: usize = 256 << 10;
 
 /// The stock of some exported products.
@@ -106,7 +107,8 @@ impl SheetColumns {
         }
     }
 
-    /// Keeps 500 columns, for the options and the most common attributes, and returns the line with the headers.
+    /// Keeps 500 columns, for the options and the most common attributes, and returns the line with
+    /// the headers.
     pub fn finish(&mut self) -> Vec<u8> {
         let is_attribute = |column: &str| !column.starts_with("option:");
         let mut named: Vec<_> = std::mem::take(&mut self.counts).into_iter().collect();
@@ -151,7 +153,8 @@ impl SheetColumns {
         })
     }
 
-    /// The column `quantity` stays empty, so that an import sets only the quantities that the merchant has entered.
+    /// The column `quantity` stays empty, so that an import sets only the quantities that the
+    /// merchant has entered.
     fn row(
         &self,
         product: &Value,
@@ -193,7 +196,8 @@ impl SheetColumns {
     }
 }
 
-/// Writes one of the [`MARKET_FIELDS`]. A converted price stays empty, because an import would make it the variant's own.
+/// Writes one of the [`MARKET_FIELDS`]. A converted price stays empty, because an import would make
+/// it the variant's own.
 fn entry_cell(field: &str, entry: MarketEntry, currency: &str) -> Option<String> {
     match field {
         "enabled" => Some(cells::write_flag(entry.enabled)),
@@ -212,8 +216,8 @@ fn time_cell(time: Timestamp) -> String {
 
 /// Writes a row of a CSV file, with its cells as they are.
 ///
-/// A spreadsheet may split at several delimiters at once, so a cell with any of them gets quotes. Otherwise, the name `Mug;=1+1;` would
-/// become a cell with a formula.
+/// A spreadsheet may split at several delimiters at once, so a cell with any of them gets quotes.
+/// Otherwise, the name `Mug;=1+1;` would become a cell with a formula.
 pub fn line(cells: impl Iterator<Item = impl AsRef<str>>) -> Vec<u8> {
     let needs_quotes = |byte: u8| DELIMITERS.contains(&byte) || b"\"\r\n".contains(&byte);
     let mut row = String::new();

@@ -196,8 +196,8 @@ impl Draft for SheetProduct {
     }
 }
 
-/// Rejects the rows that would undo an edit which was made after their export. An old row without an effect is accepted, so that a file
-/// can be imported again after a failure.
+/// Rejects the rows that would undo an edit which was made after their export. An old row without
+/// an effect is accepted, so that a file can be imported again after a failure.
 fn check_versions(changes: &mut [RowChange<'_>], product: &Product) {
     let now = product.revision.version;
     for change in changes {
@@ -222,7 +222,8 @@ fn check_versions(changes: &mut [RowChange<'_>], product: &Product) {
     }
 }
 
-/// Rejects the rows that change the same cell of their product in different ways, or that another row would change back.
+/// Rejects the rows that change the same cell of their product in different ways, or that another
+/// row would change back.
 fn check_agreement(changes: &mut [RowChange<'_>]) {
     let mut firsts = BTreeMap::new();
     let mut conflicts = BTreeMap::new();
@@ -254,7 +255,8 @@ fn check_agreement(changes: &mut [RowChange<'_>]) {
     }
 }
 
-/// Applies the rows to the product. The errors of a row's variant start with `/variants/` and the row's index.
+/// Applies the rows to the product. The errors of a row's variant start with `/variants/` and the
+/// row's index.
 fn apply(
     changes: &[&mut RowChange<'_>],
     current: Option<&Product>,

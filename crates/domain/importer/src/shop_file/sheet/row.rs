@@ -64,7 +64,8 @@ pub(super) struct RowChange<'a> {
 }
 
 impl RowChange<'_> {
-    /// Whether the row has the stored value of a product's column, and would restore it in a later import, because it has no version.
+    /// Whether the row has the stored value of a product's column, and would restore it in a later
+    /// import, because it has no version.
     pub(super) fn insists_on(&self, column: &str) -> bool {
         let can_clear = self.variant.is_some() && !REQUIRED.contains(&column);
         self.row.get("version").is_none()
@@ -96,7 +97,8 @@ pub(super) fn error(column: &str, message: impl Into<String>) -> FieldError {
 }
 
 impl SheetRow {
-    /// Reads the cells of our columns. Those that equal the `previous` row's share its memory, because each row repeats its product.
+    /// Reads the cells of our columns. Those that equal the `previous` row's share its memory,
+    /// because each row repeats its product.
     pub(super) fn new(
         columns: &Arc<[String]>,
         row: &Row,
@@ -208,7 +210,8 @@ impl SheetRow {
         }
     }
 
-    /// Returns the quantity to set. One that equals the exported quantity is not an edit, unless the variant `is_new`.
+    /// Returns the quantity to set. One that equals the exported quantity is not an edit, unless
+    /// the variant `is_new`.
     fn quantity(&self, errors: &mut Vec<FieldError>, is_new: bool) -> Option<StatedQuantity> {
         let integer = |cell: &str| {
             cell.parse::<i64>()
@@ -327,7 +330,8 @@ fn new_value(
     Ok((new != *stored).then_some(new))
 }
 
-/// Returns the option with a name. The cell only orders the names, so the values keep their stored order.
+/// Returns the option with a name. The cell only orders the names, so the values keep their stored
+/// order.
 fn option(stored: &Value, name: &str) -> Value {
     let mut options = stored.as_array().into_iter().flatten();
     let known = options.find(|option| option["name"] == name).cloned();

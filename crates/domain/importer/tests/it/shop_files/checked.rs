@@ -11,7 +11,8 @@ use stanchion_kernel::{Clock, Entropy, Ids, Timestamp};
 /// 2030-03-17.
 const NOW: Timestamp = Timestamp::from_micros(1_900_000_000_000_000);
 
-/// Returns the product as a database would store it; `None` if it is unchanged. Panics if it is invalid.
+/// Returns the product as a database would store it; `None` if it is unchanged. Panics if it is
+/// invalid.
 pub(crate) fn save(current: Option<&Product>, input: &ProductInput) -> Option<Product> {
     let ids = Ids::new(Clock::system(), Entropy::system());
     let prepared = prepare(&ids, current, input.clone());

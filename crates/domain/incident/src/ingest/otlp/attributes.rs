@@ -15,7 +15,8 @@ const MAX_ATTRIBUTES: usize = 16;
 const MAX_KEY_BYTES: usize = 64;
 const MAX_VALUE_BYTES: usize = 128;
 
-/// Starts of keys that repeat the operation, the outcome or the instance, that never change, or that can contain whole requests.
+/// Starts of keys that repeat the operation, the outcome or the instance, that never change, or
+/// that can contain whole requests.
 #[rustfmt::skip]
 const IGNORED: &[&str] = &[
     "http.method", "http.request.method", "http.route", "http.status_text", "http.url", "http.target", "http.host", "http.client_ip",
@@ -25,10 +26,11 @@ const IGNORED: &[&str] = &[
     "host.id", "container.id", "service.", "stanchion.", "feature_flag.", "url.scheme", "http.scheme", "network.transport",
     "process.runtime.name", "process.runtime.description", "process.parent_pid", "process.environment_variable", "graphql.document",
 ];
-/// Ends of keys that are harmless although they contain a private word, as in `http.request.body.size`.
+/// Ends of keys that are harmless although they contain a private word, as in
+/// `http.request.body.size`.
 const HARMLESS: &[&str] = &[".size", "_size", "length", ".count", "_count"];
-/// Ends of keys, without punctuation, whose values identify a person and are kept only as a hash. A report removes it like any long
-/// number, and still shows that requests share one user.
+/// Ends of keys, without punctuation, whose values identify a person and are kept only as a hash. A
+/// report removes it like any long number, and still shows that requests share one user.
 #[rustfmt::skip]
 const IDENTITIES: &[&str] = &[
     "user", "userid", "username", "sessionid", "buyer", "buyername", "customername", "recipient", "recipientname", "contact",
@@ -49,7 +51,8 @@ const SQL_VERBS: &[&str] = &[
     "select", "insert", "update", "delete", "with", "merge", "call", "begin", "commit", "rollback", "lock", "copy",
 ];
 
-/// Lists the attributes without a [`Tag`] of their own that can separate slow requests from normal ones.
+/// Lists the attributes without a [`Tag`] of their own that can separate slow requests from normal
+/// ones.
 pub(super) fn comparable(attributes: &[KeyValue]) -> impl Iterator<Item = (Tag, Name)> {
     let plain = attributes.iter().filter_map(|attribute| {
         let key = attribute.key.as_str();
@@ -75,7 +78,8 @@ pub(super) fn comparable(attributes: &[KeyValue]) -> impl Iterator<Item = (Tag, 
     flag.into_iter().chain(plain).take(MAX_ATTRIBUTES)
 }
 
-/// Lists the attributes and the names of a span's events. An exception becomes the message of the span instead.
+/// Lists the attributes and the names of a span's events. An exception becomes the message of the
+/// span instead.
 pub(super) fn of_events(events: &[Event]) -> impl Iterator<Item = (Tag, Name)> {
     let events = events.iter().filter(|event| event.name != "exception");
     let names = events.clone().filter_map(|event| tag("event", &event.name));
@@ -142,8 +146,9 @@ pub(super) fn peer(attributes: &[KeyValue]) -> Option<Name> {
     }
 }
 
-/// Returns the name of a call without ids, and with the name of its dependency. Ports, IP addresses and numbered hosts such as
-/// `pricing-0` are left out, because they would turn each instance into an operation of its own.
+/// Returns the name of a call without ids, and with the name of its dependency. Ports, IP addresses
+/// and numbered hosts such as `pricing-0` are left out, because they would turn each instance into
+/// an operation of its own.
 pub(super) fn call(name: &str, attributes: &[KeyValue]) -> Name {
     let name = without_ids(&name.into());
     let peer = peer(attributes).unwrap_or_default();
@@ -156,7 +161,8 @@ pub(super) fn call(name: &str, attributes: &[KeyValue]) -> Name {
     }
 }
 
-/// Replaces the part of a host name that tells replicas apart, so that `db1.shop` becomes `db*.shop`, and `pricing-a` becomes `pricing-*`.
+/// Replaces the part of a host name that tells replicas apart, so that `db1.shop` becomes
+/// `db*.shop`, and `pricing-a` becomes `pricing-*`.
 fn without_instance(host: &str) -> String {
     let (label, domain) = host.split_at(host.find('.').unwrap_or(host.len()));
     let stem = match label.rsplit_once('-') {
@@ -172,7 +178,8 @@ fn without_instance(host: &str) -> String {
     format!("{stem}*{domain}")
 }
 
-/// Returns the text of a SQL statement without literals. Other commands keep only their name, because their arguments have no quotes.
+/// Returns the text of a SQL statement without literals. Other commands keep only their name,
+/// because their arguments have no quotes.
 pub(super) fn statement(name: &str, attributes: &[KeyValue]) -> Name {
     let system = first(attributes, &["db.system.name", "db.system"]).unwrap_or_default();
     let sql = first(attributes, &["db.query.text", "db.statement"])

@@ -127,7 +127,8 @@ impl Process {
         }
     }
 
-    /// Returns the comparable attributes of a span. Those of the process are stored once for each request.
+    /// Returns the comparable attributes of a span. Those of the process are stored once for each
+    /// request.
     fn tags(&self, kind: SpanKind, attributes: &[KeyValue]) -> Vec<(Tag, Name)> {
         let mut tags = Vec::new();
         if kind == SpanKind::Request {
@@ -228,7 +229,8 @@ impl Process {
     }
 }
 
-/// Files a metric of the service graph under the service that it describes, instead of the collector that has sent it.
+/// Files a metric of the service graph under the service that it describes, instead of the
+/// collector that has sent it.
 fn graph_series(metric: &str, attributes: &[KeyValue]) -> Option<SeriesKey> {
     let ending = metric.strip_prefix(SERVICE_GRAPH.strip_suffix("_total")?)?;
     let client = text(attributes, "client")?;

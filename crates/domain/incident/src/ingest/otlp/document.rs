@@ -47,7 +47,8 @@ impl Document {
     }
 }
 
-/// Reads consecutive JSON documents: OTLP requests, and traces as Tempo and Jaeger export them. Returns whether any has a known format.
+/// Reads consecutive JSON documents: OTLP requests, and traces as Tempo and Jaeger export them.
+/// Returns whether any has a known format.
 ///
 /// # Errors
 /// If the JSON is malformed, or a known field has another type.

@@ -4,7 +4,8 @@ use super::messages::{self, *};
 use super::{REJECTED, Signal, WAIT, WEIGHT};
 use crate::{Batch, LogLine, Micros, Outcome, Point, Span, SpanKind, Tag, Value};
 
-/// Encodes one signal of a batch as a protobuf export request. It is empty if the batch does not contain the signal.
+/// Encodes one signal of a batch as a protobuf export request. It is empty if the batch does not
+/// contain the signal.
 pub fn encode(signal: Signal, batch: &Batch) -> Vec<u8> {
     match signal {
         Signal::Traces => {

@@ -165,7 +165,8 @@ fn attributes(tags: Vec<Tag>) -> Vec<KeyValue> {
         .collect()
 }
 
-/// Returns the last bytes of a hexadecimal id, whose leading zeros can be missing. A malformed id is 0, which the window rejects.
+/// Returns the last bytes of a hexadecimal id, whose leading zeros can be missing. A malformed id
+/// is 0, which the window rejects.
 fn id(text: &str, bytes: usize) -> Vec<u8> {
     u128::from_str_radix(text, 16).unwrap_or(0).to_be_bytes()[16 - bytes..].to_vec()
 }

@@ -155,7 +155,8 @@ messages! {
     Status { #[prost(string, tag = 2)] message: String, }
 }
 
-/// Reads the value of an enumeration. The specification requires numbers, but some exporters write names.
+/// Reads the value of an enumeration. The specification requires numbers, but some exporters write
+/// names.
 fn enumeration<'de, D: Deserializer<'de>>(deserializer: D) -> Result<i32, D::Error> {
     Ok(match text(deserializer)?.as_str() {
         "SPAN_KIND_INTERNAL" => KIND_INTERNAL,

@@ -36,7 +36,8 @@ pub(super) fn number<'de, D: Deserializer<'de>, T: FromStr + Default>(
     optional(deserializer).map(Option::unwrap_or_default)
 }
 
-/// Reads an id. The specification requires hexadecimal digits, but Tempo writes Base64, which has padding for both lengths of ids.
+/// Reads an id. The specification requires hexadecimal digits, but Tempo writes Base64, which has
+/// padding for both lengths of ids.
 pub(super) fn hex<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
     let text = text(deserializer)?;
     if text.ends_with('=') {

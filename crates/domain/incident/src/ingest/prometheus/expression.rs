@@ -18,7 +18,8 @@ pub(super) enum Expression {
     Of(Formula, String),
     /// Share of a counter's increase that has a status of 5xx.
     ServerErrors(String),
-    /// Error ratio of Stanchion without its rejections, which are the requests that its histogram lacks.
+    /// Error ratio of Stanchion without its rejections, which are the requests that its histogram
+    /// lacks.
     OwnErrors(&'static str, String),
     /// Quotient of the increases of two counters.
     RatePer(&'static str, &'static str),
@@ -41,12 +42,14 @@ impl Scope<'_> {
         }
     }
 
-    /// Returns the rate between the last two samples, so that an onset stays sharp at any scrape interval.
+    /// Returns the rate between the last two samples, so that an onset stays sharp at any scrape
+    /// interval.
     fn rate(&self, metric: &str, matcher: &str) -> String {
         let selector = self.select(metric, matcher);
         match self.by {
             [] => format!("irate({selector}[5m])"),
-            // The rate must end with its series, or a stopped service would seem to work for five more minutes.
+            // The rate must end with its series, or a stopped service would seem to work for five
+            // more minutes.
             _ => format!("(irate({selector}[5m]) and {selector})"),
         }
     }

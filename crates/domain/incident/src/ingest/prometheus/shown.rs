@@ -4,7 +4,8 @@ use crate::signals::Signal;
 use crate::{Name, SeriesKey, Value, Window};
 
 impl Window {
-    /// Returns a PromQL query for a series: the one that read it, or else one for the name that Prometheus gives to its metric.
+    /// Returns a PromQL query for a series: the one that read it, or else one for the name that
+    /// Prometheus gives to its metric.
     pub(crate) fn query_of(&self, key: &SeriesKey) -> String {
         if let Some(query) = self.queries.get(key) {
             return query.clone();
@@ -12,7 +13,8 @@ impl Window {
         if let Some(signal) = Signal::named(&key.metric) {
             return signal.promql();
         }
-        // Prometheus appends the unit and the type. It usually replaces dots with underscores, and a dot in a pattern matches both.
+        // Prometheus appends the unit and the type. It usually replaces dots with underscores, and
+        // a dot in a pattern matches both.
         let name = key
             .metric
             .trim_end_matches("_total")

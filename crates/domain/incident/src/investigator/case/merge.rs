@@ -1,4 +1,5 @@
-//! Keeps one problem in one incident, although it reaches endpoints at different times, or returns after a recovery.
+//! Keeps one problem in one incident, although it reaches endpoints at different times, or returns
+//! after a recovery.
 
 use stanchion_kernel::Timestamp;
 
@@ -10,7 +11,8 @@ use crate::{
     Question, SECOND, Window, report,
 };
 
-/// Largest distance between the onsets of two endpoints that are one incident whatever their causes.
+/// Largest distance between the onsets of two endpoints that are one incident whatever their
+/// causes.
 const SAME_ONSET: Micros = 40 * SECOND;
 /// Longest pause after which the same fault continues a recovered incident.
 const MAX_PAUSE: Micros = 600 * SECOND;
@@ -22,7 +24,8 @@ impl Case {
         *endpoint == self.endpoint || self.others.contains_key(endpoint)
     }
 
-    /// Adds the endpoint of a shift if it began with this incident. The end of a mitigation can cause a relapse of other endpoints.
+    /// Adds the endpoint of a shift if it began with this incident. The end of a mitigation can
+    /// cause a relapse of other endpoints.
     pub(in crate::investigator) fn absorb(
         &mut self,
         detector: Detector,
@@ -50,7 +53,8 @@ impl Case {
         self.covers(operation)
     }
 
-    /// Makes the recovery depend on another endpoint. The trusted copy lacks those of other services, which then always pass.
+    /// Makes the recovery depend on another endpoint. The trusted copy lacks those of other
+    /// services, which then always pass.
     fn include(
         &mut self,
         detector: Detector,
@@ -122,7 +126,8 @@ impl Case {
             self.note(onset, Kind::Spread, format!("{}.", new.incident.title));
         }
         if new.is_trusted && !self.is_trusted {
-            // Only the new evidence can justify a mitigation, so it replaces the old one under the known id.
+            // Only the new evidence can justify a mitigation, so it replaces the old one under the
+            // known id.
             std::mem::swap(self, &mut new);
             self.incident.id = new.incident.id;
             self.incident.timeline = std::mem::take(&mut new.incident.timeline);

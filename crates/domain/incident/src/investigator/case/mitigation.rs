@@ -1,4 +1,5 @@
-//! Starts, judges and renews the automatic mitigation of an incident, and records all mitigations in its timeline.
+//! Starts, judges and renews the automatic mitigation of an incident, and records all mitigations
+//! in its timeline.
 
 use super::Case;
 use crate::verify::Health;
@@ -9,7 +10,8 @@ use crate::{
 
 /// Time after which a mitigation must have an effect.
 const TRIAL: Micros = 60 * SECOND;
-/// Smallest share of failed and rejected requests for which a feature is turned off automatically. A slow feature is better than none.
+/// Smallest share of failed and rejected requests for which a feature is turned off automatically.
+/// A slow feature is better than none.
 const MIN_UNSERVED: f64 = 0.01;
 /// Largest number of attempts to start an automatic mitigation, and their smallest interval.
 const MAX_ATTEMPTS: u32 = 3;
@@ -92,7 +94,8 @@ impl Case {
                     .extend(self.harm.take().map(|harm| format!(" {harm}")));
                 self.incident.announce(event);
             } else {
-                // Servers that investigate the same problem separately must not take turns at a harmful mitigation.
+                // Servers that investigate the same problem separately must not take turns at a
+                // harmful mitigation.
                 self.is_manual |= ended.name == ActiveMitigation::AUTOMATIC && !has_expired;
                 self.incident.record(event);
             }
@@ -120,7 +123,8 @@ impl Case {
         }
     }
 
-    /// Ends an automatic mitigation that costs a class its goodput. This can begin at any time, as during a rolling deployment.
+    /// Ends an automatic mitigation that costs a class its goodput. This can begin at any time, as
+    /// during a rolling deployment.
     pub(super) fn check_guardrails(
         &mut self,
         config: &InvestigatorConfig,
@@ -157,8 +161,9 @@ impl Case {
         Some(Command::End(self.incident.id))
     }
 
-    /// Renews an automatic mitigation while it helps. An idle limit expires, because the load that it held back is gone. Any other
-    /// mitigation hides whether its cause is gone, so that only its end after [`MAX_DURATION`] can tell.
+    /// Renews an automatic mitigation while it helps. An idle limit expires, because the load that
+    /// it held back is gone. Any other mitigation hides whether its cause is gone, so that only its
+    /// end after [`MAX_DURATION`] can tell.
     pub(super) fn renew(
         &self,
         config: &InvestigatorConfig,

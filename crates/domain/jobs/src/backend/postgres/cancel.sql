@@ -1,5 +1,6 @@
--- Cancels jobs that no worker holds. The holders of the others are notified with their next heartbeat.
--- Jobs are joined by `= ANY (ARRAY[…])`, and a subquery hides the length of the array. Otherwise the planner may read the whole table.
+-- Cancels jobs that no worker holds. The holders of the others are notified with their next
+-- heartbeat. Jobs are joined by `= ANY (ARRAY[…])`, and a subquery hides the length of the array.
+-- Otherwise the planner may read the whole table.
 WITH given AS MATERIALIZED (
     SELECT locked.*
     FROM unnest((SELECT :ids::uuid[])) AS g (id)

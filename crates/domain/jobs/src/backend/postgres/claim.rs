@@ -31,7 +31,8 @@ pub(super) fn queue_priority(quota: &Quota) -> QueuePriority {
 
 /// Claims jobs from one position for each quota. Returns the ends of the scans, too.
 ///
-/// With `kinds`, it returns `None` instead if the queues have a due suspect or a parked job of one of them.
+/// With `kinds`, it returns `None` instead if the queues have a due suspect or a parked job of one
+/// of them.
 pub(super) async fn claim(
     connection: &mut dyn Executor,
     claim: &Claim,
@@ -81,7 +82,8 @@ struct Found {
     is_worker_full: bool,
     /// Jobs from the index of returned jobs. They say nothing about the end of the scan.
     returned: HashSet<JobId>,
-    /// Whether quotas may have been cut: by the limit of the claim, or by suspects in the queue or at the worker.
+    /// Whether quotas may have been cut: by the limit of the claim, or by suspects in the queue or
+    /// at the worker.
     is_cut: bool,
     searched_at: Timestamp,
 }

@@ -1,10 +1,12 @@
--- Claims due jobs. Each queue has two indexes: returned jobs, which are read from the start, and waiting jobs, which are read from a
--- cursor. The entries before the cursor are dead, and PostgreSQL cannot remove them while an old snapshot is open.
--- Jobs with a suspected input are set aside and not claimed. The lease starts when it is granted, because the claim may have waited.
--- In a queue with a rate, each claimed job takes a token. The result has the content of those buckets before the claim.
--- Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or index.
--- Unless $11 is NULL, the claim gives way to due suspects, and to parked jobs of the kinds in $11. Subqueries hide these values from the
--- planner, which would otherwise prefer to plan each call.
+-- Claims due jobs. Each queue has two indexes: returned jobs, which are read from the start, and
+-- waiting jobs, which are read from a cursor. The entries before the cursor are dead, and
+-- PostgreSQL cannot remove them while an old snapshot is open. Jobs with a suspected input are set
+-- aside and not claimed. The lease starts when it is granted, because the claim may have waited. In
+-- a queue with a rate, each claimed job takes a token. The result has the content of those buckets
+-- before the claim. Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a
+-- whole table or index. Unless $11 is NULL, the claim gives way to due suspects, and to parked jobs
+-- of the kinds in $11. Subqueries hide these values from the planner, which would otherwise prefer
+-- to plan each call.
 WITH turn AS MATERIALIZED (
     SELECT (SELECT $11::text[]) IS NOT NULL AND (
         EXISTS (

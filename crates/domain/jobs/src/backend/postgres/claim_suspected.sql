@@ -1,8 +1,9 @@
--- Locks one suspect of each queue and claims the most urgent, if the worker has room for it. Otherwise the suspect reserves the worker.
--- The reservation ends when the oldest job of the worker has run for one lease (at most 10 seconds) or an eighth of the suspect's wait,
--- whichever is longer. A long job thus stops no worker, and the suspect outwaits jobs of any length. Unless renewed, it ends in a minute.
--- Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or index.
--- A queue with a rate needs a token.
+-- Locks one suspect of each queue and claims the most urgent, if the worker has room for it.
+-- Otherwise the suspect reserves the worker. The reservation ends when the oldest job of the worker
+-- has run for one lease (at most 10 seconds) or an eighth of the suspect's wait, whichever is
+-- longer. A long job thus stops no worker, and the suspect outwaits jobs of any length. Unless
+-- renewed, it ends in a minute. Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner
+-- may read a whole table or index. A queue with a rate needs a token.
 WITH rated AS MATERIALIZED (
     SELECT r.queue::text, bucket.*
     FROM (SELECT queue FROM stanchion_jobs.rates WHERE queue = ANY ($1::text[]) ORDER BY queue) AS r

@@ -1,8 +1,9 @@
 -- Moves completed jobs to the history, and returns the columns of `running.sql`. Most attempts end
 -- this way, so it leaves out the parts of `settle.sql` that only failures need.
 -- `queues` lists those on which the worker may report, separated by spaces; NULL stands for all.
--- Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or index.
--- Subqueries hide the length of the arrays. Otherwise the planner may read the whole table if its statistics say that it is empty.
+-- Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or
+-- index. Subqueries hide the length of the arrays. Otherwise the planner may read the whole table
+-- if its statistics say that it is empty.
 WITH held AS MATERIALIZED (
     SELECT g.id, g.result
     FROM unnest((SELECT $1::uuid[]), (SELECT $2::integer[]), (SELECT $3::uuid[]), (SELECT $4::text[]), (SELECT $5::text[]))

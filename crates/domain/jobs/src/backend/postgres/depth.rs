@@ -12,8 +12,8 @@ use crate::backend::row::Columns;
 
 pub(super) static DEPTH: Statement = with_never("jobs_depth", include_str!("depth.sql"));
 
-/// Counts jobs by queue and priority. Known queues are counted from their cursors, running jobs from `running`. Returns the starts of
-/// the next count, too.
+/// Counts jobs by queue and priority. Known queues are counted from their cursors, running jobs
+/// from `running`. Returns the starts of the next count, too.
 pub(super) async fn depth(
     connection: &mut dyn Executor,
     known: &[(QueuePriority, Position)],
@@ -128,7 +128,8 @@ mod tests {
         all[2].2 = [2, 0, 1];
         assert_eq!(numbers(counted.await.unwrap().0), all);
 
-        // The next lease can be shorter than the current ones, so the next count starts now at the latest.
+        // The next lease can be shorter than the current ones, so the next count starts now at the
+        // latest.
         let later = "UPDATE stanchion_jobs.jobs SET leased_until = now() + interval '1 day' WHERE state = 'running'";
         database.psql(later).await;
         let (_, ends) = depth(&mut connection, &[], second(0), 100).await.unwrap();

@@ -1,5 +1,6 @@
--- Counts jobs by queue and priority, up to a limit. Known queues are counted from their cursors, because the entries before them may be
--- dead. The others are found by a search in the gaps between the known ones. `next_at` is where the next count can start.
+-- Counts jobs by queue and priority, up to a limit. Known queues are counted from their cursors,
+-- because the entries before them may be dead. The others are found by a search in the gaps between
+-- the known ones. `next_at` is where the next count can start.
 WITH RECURSIVE known AS (
     SELECT q.queue COLLATE "C" AS queue, q.priority, q.start_at
     FROM unnest($2::text[], $3::smallint[], $4::timestamptz[]) AS q (queue, priority, start_at)
@@ -37,7 +38,8 @@ WITH RECURSIVE known AS (
 )
 SELECT 'ready' AS state, q.queue, q.priority, ready.jobs,
     (extract(epoch FROM statement_timestamp() - (
-        -- Jobs that have run before are at the front, but may have waited less than those behind them.
+        -- Jobs that have run before are at the front, but may have waited less than those behind
+        -- them.
         SELECT min(stanchion_jobs.waiting_since(run_at, attempts))
         FROM (
             SELECT j.run_at, j.attempts FROM stanchion_jobs.jobs AS j
@@ -87,7 +89,8 @@ CROSS JOIN LATERAL (
     ) AS first
 ) AS later
 UNION ALL
--- Jobs without a slot. The condition on the priority is always true, and reserves their index for these counts.
+-- Jobs without a slot. The condition on the priority is always true, and reserves their index for
+-- these counts.
 SELECT wait_list.state, q.queue, q.priority, count(*), (extract(epoch FROM statement_timestamp() - min(wait_list.since)) * 1000000)::bigint,
     NULL, statement_timestamp()
 FROM queues AS q
@@ -109,7 +112,8 @@ CROSS JOIN LATERAL (
 ) AS wait_list
 GROUP BY wait_list.state, q.queue, q.priority
 UNION ALL
--- How long the jobs with a slot have blocked the first job on their wait lists, and how many of them run or could run.
+-- How long the jobs with a slot have blocked the first job on their wait lists, and how many of
+-- them run or could run.
 SELECT 'blocking', q.queue, holder.priority, count(*) FILTER (WHERE holder.can_run AND first.since <= statement_timestamp()),
     (extract(epoch FROM statement_timestamp() - min(greatest(holder.since, first.since))) * 1000000)::bigint, NULL, statement_timestamp()
 FROM (SELECT DISTINCT queue FROM queues) AS q
@@ -128,7 +132,8 @@ CROSS JOIN LATERAL (
 ) AS first
 GROUP BY q.queue, holder.priority
 UNION ALL
--- The same for the oldest blocked jobs, because a queue can have more jobs with a slot than we read above.
+-- The same for the oldest blocked jobs, because a queue can have more jobs with a slot than we read
+-- above.
 SELECT 'blocking', q.queue, holder.priority, 0,
     (extract(epoch FROM statement_timestamp() - min(greatest(holder.since, oldest.since))) * 1000000)::bigint, NULL, statement_timestamp()
 FROM queues AS q

@@ -1,5 +1,6 @@
--- Turns dead letters into cancelled jobs. They end now, so that their unique keys are remembered for a whole retention time.
--- Jobs are joined by `= ANY (ARRAY[…])`, and a subquery hides the length of the array. Otherwise the planner may read the whole table.
+-- Turns dead letters into cancelled jobs. They end now, so that their unique keys are remembered
+-- for a whole retention time. Jobs are joined by `= ANY (ARRAY[…])`, and a subquery hides the
+-- length of the array. Otherwise the planner may read the whole table.
 WITH given AS MATERIALIZED (
     SELECT locked.*
     FROM unnest((SELECT $1::uuid[])) AS g (id)

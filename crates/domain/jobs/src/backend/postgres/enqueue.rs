@@ -30,7 +30,8 @@ pub(super) enum Wait {
     Brief,
 }
 
-/// Returns the statement that enqueues these jobs, and their results; `None` if a job has a unique key and so may be a duplicate.
+/// Returns the statement that enqueues these jobs, and their results; `None` if a job has a unique
+/// key and so may be a duplicate.
 pub(super) fn without_unique_keys(jobs: &[NewJob]) -> Option<(PgQuery, Vec<Enqueued>)> {
     if jobs.iter().any(|job| job.unique.is_some()) {
         return None;
@@ -42,7 +43,8 @@ pub(super) fn without_unique_keys(jobs: &[NewJob]) -> Option<(PgQuery, Vec<Enque
     ))
 }
 
-/// Enqueues jobs in a transaction that commits next, and admits those whose concurrency key has a free slot.
+/// Enqueues jobs in a transaction that commits next, and admits those whose concurrency key has a
+/// free slot.
 pub(super) async fn enqueue_and_admit(
     tx: &mut dyn InTransaction,
     jobs: &[NewJob],
@@ -53,7 +55,8 @@ pub(super) async fn enqueue_and_admit(
     Ok(results)
 }
 
-/// Adds a statement to the next pipeline, with the queues and concurrency keys of these jobs, unless they have none.
+/// Adds a statement to the next pipeline, with the queues and concurrency keys of these jobs,
+/// unless they have none.
 async fn pass_concurrency_keys(
     tx: &mut dyn InTransaction,
     sql: &'static str,
@@ -110,8 +113,8 @@ async fn enqueue(
 
 /// Enqueues jobs in a transaction that has other changes too.
 ///
-/// A waiting job can start before those are committed. So a duplicate in the scope `Unstarted` is inserted as a spare, which the trigger
-/// `drop_spare` removes at the commit unless it is needed.
+/// A waiting job can start before those are committed. So a duplicate in the scope `Unstarted` is
+/// inserted as a spare, which the trigger `drop_spare` removes at the commit unless it is needed.
 pub(super) async fn enqueue_with_spares(
     tx: &mut dyn InTransaction,
     jobs: &[NewJob],

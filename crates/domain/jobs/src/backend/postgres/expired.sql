@@ -1,6 +1,7 @@
--- Locks expired leases from a cursor on, because PostgreSQL cannot remove the dead entries before it while an old snapshot is open.
--- Leases of a dead worker expire one by one, so the remaining ones remember how many there were.
--- Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or index.
+-- Locks expired leases from a cursor on, because PostgreSQL cannot remove the dead entries before
+-- it while an old snapshot is open. Leases of a dead worker expire one by one, so the remaining
+-- ones remember how many there were. Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the
+-- planner may read a whole table or index.
 WITH holders AS MATERIALIZED (
     SELECT worker, count(*)::integer AS leases FROM stanchion_jobs.jobs WHERE state = 'running' AND leased_until > $1 GROUP BY worker
 ), expired AS MATERIALIZED (

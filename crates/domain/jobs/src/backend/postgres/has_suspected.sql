@@ -1,5 +1,5 @@
--- Whether the first suspect of a queue is due and no more urgent job is. Each $2 microseconds of its wait count as one priority.
--- A suspect that has reserved a worker keeps its turn.
+-- Whether the first suspect of a queue is due and no more urgent job is. Each $2 microseconds of
+-- its wait count as one priority. A suspect that has reserved a worker keeps its turn.
 SELECT EXISTS (
     SELECT
     FROM unnest($1::text[]) AS q (queue)

@@ -1,4 +1,5 @@
--- Creates or changes a rate, unless $6 other queues have one. A changed rate keeps the number of used tokens, up to its burst.
+-- Creates or changes a rate, unless $6 other queues have one. A changed rate keeps the number of
+-- used tokens, up to its burst.
 WITH locked AS MATERIALIZED (
     SELECT at_us FROM stanchion_jobs.lock_rate($1)
 )

@@ -1,5 +1,6 @@
--- Creates or replaces a schedule. It starts again if its definition changes, or if its tick is more than a minute ahead of the clock.
--- A schedule with a producer counts against the bounds, and replaces only its own definition, as the caller has read it.
+-- Creates or replaces a schedule. It starts again if its definition changes, or if its tick is more
+-- than a minute ahead of the clock. A schedule with a producer counts against the bounds, and
+-- replaces only its own definition, as the caller has read it.
 INSERT INTO stanchion_jobs.schedules AS s (name, definition, producer, fired)
 SELECT $1::text, $2::text, $3::text, $4::timestamptz
 WHERE $3 IS NULL OR (

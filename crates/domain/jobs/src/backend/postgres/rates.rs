@@ -1,4 +1,5 @@
-//! Rates of the queues. Claims wait for the lock of a rate, so it is taken in the pipeline that commits.
+//! Rates of the queues. Claims wait for the lock of a rate, so it is taken in the pipeline that
+//! commits.
 
 use stanchion_store::postgres::{Executor, Pipeline, query};
 use stanchion_store::{Postgres, StoreError};

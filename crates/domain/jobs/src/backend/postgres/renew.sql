@@ -1,6 +1,7 @@
--- Skips jobs that a transaction of their holder has locked, because a heartbeat must not wait for it.
--- Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or index.
--- Subqueries hide the length of the arrays. Otherwise the planner may read the whole table if its statistics say that it is empty.
+-- Skips jobs that a transaction of their holder has locked, because a heartbeat must not wait for
+-- it. Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or
+-- index. Subqueries hide the length of the arrays. Otherwise the planner may read the whole table
+-- if its statistics say that it is empty.
 WITH given AS (
     SELECT g.*
     FROM unnest(

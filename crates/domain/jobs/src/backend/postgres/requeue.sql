@@ -1,6 +1,7 @@
 -- Requeues dead letters. A quarantined input stays suspected, but its crashes are reset to one.
 -- A job with a concurrency key goes to the end of the key's wait list.
--- Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or index.
+-- Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or
+-- index.
 WITH given AS (
     SELECT g.* FROM unnest($1::uuid[], $2::text[], $3::bytea[]) AS g (id, args, input)
 ), revived AS (

@@ -1,6 +1,8 @@
--- Finds jobs that claims and rescues have skipped, in a range of time, and moves them to a place where the next call finds them:
--- waiting jobs to the index of returned jobs, and expired leases to the current time.
--- Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or index.
+-- Finds jobs that claims and rescues have skipped, in a range of time, and moves them to a place
+-- where the next call finds them: waiting jobs to the index of returned jobs, and expired leases to
+-- the current time.
+-- Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or
+-- index.
 WITH waiting AS MATERIALIZED (
     SELECT skipped.id
     FROM unnest($1::text[], $2::smallint[], $3::timestamptz[], $4::uuid[]) AS q (queue, priority, end_at, end_id)

@@ -1,12 +1,14 @@
 //! Ranges of the indexes that claims, rescues and counts have to read.
 //!
-//! While an old snapshot is open, PostgreSQL cannot remove the index entries of completed jobs. A scan from the start of an index
-//! would read all of them. So each scan starts at a cursor, which is where the last one ended.
+//! While an old snapshot is open, PostgreSQL cannot remove the index entries of completed jobs. A
+//! scan from the start of an index would read all of them. So each scan starts at a cursor, which
+//! is where the last one ended.
 //!
 //! A transaction that commits late can add jobs before the cursor. They are found in two ways:
 //!
 //! * Some scans start ten seconds before the cursor, with pauses of at most five seconds.
-//! * [`ScanRanges::search_skipped`] searches everything before the cursors, one range after the other.
+//! * [`ScanRanges::search_skipped`] searches everything before the cursors, one range after the
+//!   other.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -17,13 +19,16 @@ use stanchion_store::StoreError;
 
 use crate::model::{Priority, QueueName};
 
-/// Distance before the cursor at which some scans start, to find jobs whose transactions committed late.
+/// Distance before the cursor at which some scans start, to find jobs whose transactions committed
+/// late.
 pub(super) const OVERLAP: Duration = Duration::from_secs(10);
 /// Pause between two scans that start before the cursor, as a multiple of their duration.
 const OVERLAP_PAUSE: u32 = 20;
-/// Longest pause between two scans that start before the cursor. It is much shorter than [`OVERLAP`], so that they leave no gap.
+/// Longest pause between two scans that start before the cursor. It is much shorter than
+/// [`OVERLAP`], so that they leave no gap.
 const MAX_OVERLAP_PAUSE: Duration = Duration::from_secs(5);
-/// Start of a scan before the current time, if a scan from the cursor reaches the statement timeout.
+/// Start of a scan before the current time, if a scan from the cursor reaches the statement
+/// timeout.
 const RECENT: Duration = Duration::from_mins(1);
 /// Maximum number of cursors. If there are more, all are dropped and found again.
 const MAX_CURSORS: usize = 4096;
@@ -72,7 +77,8 @@ impl Position {
 pub(super) struct End {
     pub(super) index: Index,
     pub(super) position: Position,
-    /// Whether no job is left before the cursor. Otherwise the next scan starts at `position`, even if that is before the cursor.
+    /// Whether no job is left before the cursor. Otherwise the next scan starts at `position`, even
+    /// if that is before the cursor.
     pub(super) is_complete: bool,
 }
 
@@ -101,7 +107,8 @@ impl ScanRanges {
 
     /// Runs a scan from the cursors of these indexes, and moves the cursors to the returned ends.
     ///
-    /// `run` returns `None` for the ends if it has not read the indexes. The next scan then gets the same starts.
+    /// `run` returns `None` for the ends if it has not read the indexes. The next scan then gets
+    /// the same starts.
     pub(super) async fn scan<T, F>(
         &self,
         indexes: Vec<Index>,
@@ -143,8 +150,8 @@ impl ScanRanges {
         self.cursors().queues().collect()
     }
 
-    /// Searches the next range for up to `limit` skipped jobs, and returns their number. Searches take at most 5 % of the time; between
-    /// them the result is 0.
+    /// Searches the next range for up to `limit` skipped jobs, and returns their number. Searches
+    /// take at most 5 % of the time; between them the result is 0.
     pub(super) async fn search_skipped<F>(
         &self,
         limit: u32,
@@ -217,8 +224,8 @@ impl Cursors {
             let is_scanned = indexes.contains(&end.index);
             let cursor = self.cursor(end.index);
             let is_overlap = cursor.next_overlap <= time.0;
-            // A complete scan ends at most `OVERLAP` before the current time. If the cursor is much later, the clock of the database was
-            // set back.
+            // A complete scan ends at most `OVERLAP` before the current time. If the cursor is much
+            // later, the clock of the database was set back.
             let is_ahead = end.is_complete
                 && is_scanned
                 && end.position.time < cursor.position.time.saturating_sub(2 * OVERLAP);
@@ -249,10 +256,12 @@ impl Cursors {
         }
     }
 
-    /// Moves cursors close to the current time after a statement timeout. Otherwise each scan would fail until the old snapshot is closed.
+    /// Moves cursors close to the current time after a statement timeout. Otherwise each scan would
+    /// fail until the old snapshot is closed.
     ///
-    /// Known cursors stay after the first timeout, because the database may only have been busy. Running jobs are never skipped: if all
-    /// workers are dead, an autoscaler has to see their jobs.
+    /// Known cursors stay after the first timeout, because the database may only have been busy.
+    /// Running jobs are never skipped: if all workers are dead, an autoscaler has to see their
+    /// jobs.
     fn timed_out(&mut self, indexes: &[Index], now: Timestamp, time: (Duration, Duration)) {
         let recent = Position::at(now.saturating_sub(RECENT));
         for index in indexes.iter().filter(|index| **index != Index::Running) {
@@ -299,7 +308,8 @@ impl Cursors {
     }
 }
 
-/// Progress of the search for skipped jobs, which goes from the current time into the past in rounds.
+/// Progress of the search for skipped jobs, which goes from the current time into the past in
+/// rounds.
 #[derive(Debug)]
 struct Search {
     /// End of the next range; `None` at the start of a round.
@@ -356,8 +366,8 @@ impl Search {
         }
     }
 
-    /// Shortens a range that takes too long, and searches it soon, because it may contain a backlog. A range that is already short
-    /// is left for the next round.
+    /// Shortens a range that takes too long, and searches it soon, because it may contain a
+    /// backlog. A range that is already short is left for the next round.
     fn timed_out(&mut self, from: Timestamp, (began, ended): (Duration, Duration)) {
         if self.length <= SHORTEST {
             self.finish(from, (began, ended));
@@ -490,8 +500,8 @@ mod tests {
         assert_eq!(ends(&cursors), (at(90), vec![Position::at(at(150))]));
     }
 
-    /// Searches one round in an index with a cost for each second of the last ten minutes. Returns the ranges and the time that
-    /// the round took.
+    /// Searches one round in an index with a cost for each second of the last ten minutes. Returns
+    /// the ranges and the time that the round took.
     fn round(search: &mut Search, cost: Duration) -> (Vec<(Timestamp, Timestamp)>, Duration) {
         let now = at(100_000);
         let timeout = 10 * SECOND;

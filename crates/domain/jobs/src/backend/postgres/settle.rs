@@ -33,7 +33,8 @@ pub(super) const STATE: &str = "SELECT state FROM stanchion_jobs.jobs WHERE id =
     UNION ALL
     SELECT state FROM stanchion_jobs.history WHERE id = $1";
 
-/// Time for the isolation of rejected jobs. Each rejection can take the timeout of a lock, and the whole call has a timeout, too.
+/// Time for the isolation of rejected jobs. Each rejection can take the timeout of a lock, and the
+/// whole call has a timeout, too.
 const MAX_SPLITTING: Duration = Duration::from_secs(1);
 /// Maximum number of attempts to cancel a job that other calls change at the same time.
 const CANCEL_ATTEMPTS: usize = 10;
@@ -76,7 +77,8 @@ pub(super) async fn settle(
 ) -> Result<Settled<Verdict>, StoreError> {
     let (fences, mut endings) = by_fence(settlements)?;
     let first = apply(&mut *connection, &endings, false).await?;
-    // If a cancellation was requested while the statement waited for the job, only a new statement sees it.
+    // If a cancellation was requested while the statement waited for the job, only a new statement
+    // sees it.
     let done: HashSet<Fence> = first.results.iter().copied().collect();
     endings.retain(|ending| !ending.state.is_final() && !done.contains(&ending.fence));
     let second = apply(connection, &endings, false).await?;
@@ -96,7 +98,8 @@ pub(super) async fn try_settle(
     let valid = apply(&mut *connection, &endings, true).await?;
     let mut locked = HashSet::new();
     if valid.results.len() < endings.len() {
-        // The statement has skipped every attempt that is still running. After an error here, the others have ended nevertheless.
+        // The statement has skipped every attempt that is still running. After an error here, the
+        // others have ended nevertheless.
         let running = super::read::running(connection, &fences).await;
         let running = running.map_err(|error| StoreError::CommitUnknown(error.to_string()))?;
         locked.extend(running.iter().map(|attempt| attempt.fence));
@@ -138,8 +141,8 @@ pub(super) async fn complete(
     Settled::read(&rows, row::running)
 }
 
-/// Applies the changes to jobs that [`expired`] has locked. A job that the database rejects is postponed, and so are the other jobs of
-/// its part after `MAX_SPLITTING`.
+/// Applies the changes to jobs that [`expired`] has locked. A job that the database rejects is
+/// postponed, and so are the other jobs of its part after `MAX_SPLITTING`.
 pub(super) async fn rescue(
     tx: &mut dyn InTransaction,
     clock: &Clock,
@@ -244,7 +247,8 @@ fn all<C>(endings: &[Ending], of: impl Fn(&Ending) -> C) -> Vec<C> {
     endings.iter().map(of).collect()
 }
 
-/// Locks jobs with expired leases. Returns the time of the search, by the database's clock, and the change of each job.
+/// Locks jobs with expired leases. Returns the time of the search, by the database's clock, and the
+/// change of each job.
 pub(super) async fn expired(
     connection: &mut dyn Executor,
     scope: &RescueScope,

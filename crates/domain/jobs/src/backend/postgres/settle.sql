@@ -1,9 +1,11 @@
--- Ends attempts. Final jobs move to the history, the others are requeued. Jobs without a valid fence do not change.
--- The attempt is recorded unless it completed the job. A job with a requested cancellation is cancelled instead of requeued.
--- The trigger `pass_on_places` admits the successors of final jobs.
+-- Ends attempts. Final jobs move to the history, the others are requeued. Jobs without a valid
+-- fence do not change. The attempt is recorded unless it completed the job. A job with a requested
+-- cancellation is cancelled instead of requeued. The trigger `pass_on_places` admits the successors
+-- of final jobs.
 -- Poison counts as a crash only if the attempt had started.
--- Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or index.
--- Subqueries hide the length of the arrays. Otherwise the planner may read the whole table if its statistics say that it is empty.
+-- Jobs are joined by `= ANY (ARRAY[…])`. For an equation, the planner may read a whole table or
+-- index. Subqueries hide the length of the arrays. Otherwise the planner may read the whole table
+-- if its statistics say that it is empty.
 WITH given AS (
     SELECT g.*
     FROM unnest(

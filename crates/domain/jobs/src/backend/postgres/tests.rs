@@ -166,8 +166,8 @@ async fn every_statement_is_served_by_an_index() {
     let suspects = FILL.split(';').find(|sql| sql.contains(".suspects"));
     let suspects = suspects.unwrap().replace(":rows", &ROWS.to_string());
     database.psql(&suspects).await;
-    // PostgreSQL keeps a generic plan that it made for empty tables until the next ANALYZE. It makes a custom plan for each call, with
-    // the current size of the tables.
+    // PostgreSQL keeps a generic plan that it made for empty tables until the next ANALYZE. It
+    // makes a custom plan for each call, with the current size of the tables.
     is_served(&database, "empty", &[Plan::Generic]).await;
     database.psql("VACUUM ANALYZE").await;
     is_served(&database, "empty and analyzed", &[Plan::Generic]).await;

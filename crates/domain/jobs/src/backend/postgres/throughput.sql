@@ -1,5 +1,5 @@
--- Counts ended jobs by queue. Each state has an index in the order of time. Delayed jobs, blocked jobs and dead letters are no
--- load, so their cancellations do not count.
+-- Counts ended jobs by queue. Each state has an index in the order of time. Delayed jobs, blocked
+-- jobs and dead letters are no load, so their cancellations do not count.
 SELECT queue,
     count(*) FILTER (WHERE served) AS served,
     coalesce(

@@ -1,4 +1,5 @@
--- A subquery hides the queues of `within` from the planner, which would otherwise read the whole table for those that look rare.
+-- A subquery hides the queues of `within` from the planner, which would otherwise read the whole
+-- table for those that look rare.
 SELECT id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, attempt, failures, lost_leases, alone, cancel_requested, percent, progress, traceparent,
     worker, created_at, CASE WHEN run_at = {never} THEN concurrency_since ELSE run_at END, started_at,

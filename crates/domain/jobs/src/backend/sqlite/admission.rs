@@ -33,8 +33,8 @@ struct Front {
     next_due_at_us: Option<i64>,
 }
 
-/// Admits as many jobs of a key as it has free slots, and returns whether there were any. If a slot is left for a delayed job, the sweep
-/// is asked to come back then.
+/// Admits as many jobs of a key as it has free slots, and returns whether there were any. If a slot
+/// is left for a delayed job, the sweep is asked to come back then.
 pub(super) fn admit(
     connection: &Connection,
     now: Timestamp,

@@ -85,7 +85,8 @@ pub(super) fn claim(
     })
 }
 
-/// Returns the number of further leases that a worker may get: suspects with this group limit, or other jobs.
+/// Returns the number of further leases that a worker may get: suspects with this group limit, or
+/// other jobs.
 fn room(connection: &Connection, holder: &Holder, limit: Option<u32>) -> Result<u32, StoreError> {
     let mut room = connection.prepare_cached(ROOM)?;
     let found = room.query_row((holder.worker.as_str(), limit), |row| row.get(0));
@@ -128,7 +129,8 @@ pub(super) fn has_suspected(
     Ok(false)
 }
 
-/// Claims the most urgent suspect, if the worker has room for it. Otherwise the suspect reserves the worker.
+/// Claims the most urgent suspect, if the worker has room for it. Otherwise the suspect reserves
+/// the worker.
 pub(super) fn claim_suspected(
     connection: &Connection,
     now: Timestamp,

@@ -1,4 +1,5 @@
--- Counts jobs by queue and priority, up to a limit. Each step of the recursion finds the next queue and priority in the index.
+-- Counts jobs by queue and priority, up to a limit. Each step of the recursion finds the next queue
+-- and priority in the index.
 WITH RECURSIVE lanes (queue, priority) AS (
     SELECT * FROM (
         SELECT queue, priority FROM stanchion_jobs_jobs
@@ -74,7 +75,8 @@ SELECT due.column1, l.queue, l.priority, (
 FROM lanes AS l, (VALUES ('blocked', 0, :now), ('scheduled', :now + 1, {never})) AS due
 WHERE l.queue IS NOT NULL
 UNION ALL
--- How long the jobs with a slot have blocked the first job on their wait lists, and how many of them run or could run.
+-- How long the jobs with a slot have blocked the first job on their wait lists, and how many of
+-- them run or could run.
 SELECT 'blocking', queue, priority, count(*) FILTER (WHERE can_run AND first_since_us <= :now), :now - min(max(since_us, first_since_us))
 FROM (
     SELECT holder.queue, holder.priority, holder.concurrency_since_us AS since_us,
@@ -91,7 +93,8 @@ FROM (
 )
 GROUP BY queue, priority
 UNION ALL
--- The same for the oldest blocked jobs, because a queue can have more jobs with a slot than we read above.
+-- The same for the oldest blocked jobs, because a queue can have more jobs with a slot than we read
+-- above.
 SELECT 'blocking', holder.queue, holder.priority, 0, :now - min(max(holder.concurrency_since_us, oldest.concurrency_since_us))
 FROM lanes AS l
 CROSS JOIN stanchion_jobs_jobs AS oldest ON oldest.id IN (

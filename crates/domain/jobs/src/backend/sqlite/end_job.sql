@@ -1,4 +1,5 @@
--- Moves a job to the history. The last attempt is added unless it completed the job. The last 50 attempts are kept.
+-- Moves a job to the history. The last attempt is added unless it completed the job. The last 50
+-- attempts are kept.
 INSERT INTO stanchion_jobs_history (
     id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, attempt, failures, lost_leases, alone, percent, progress, traceparent, unique_key,

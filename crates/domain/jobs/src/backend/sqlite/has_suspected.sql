@@ -1,5 +1,5 @@
--- Whether the first suspect of a queue is due and no more urgent job is. Each ?3 microseconds of its wait count as one priority.
--- A suspect that has reserved a worker keeps its turn.
+-- Whether the first suspect of a queue is due and no more urgent job is. Each ?3 microseconds of
+-- its wait count as one priority. A suspect that has reserved a worker keeps its turn.
 SELECT 1 FROM stanchion_jobs_jobs AS s
 WHERE id = (
     SELECT id FROM stanchion_jobs_jobs

@@ -1,4 +1,5 @@
--- Creates or changes a rate, unless ?6 other queues have one. A changed rate keeps the number of used tokens, up to its burst.
+-- Creates or changes a rate, unless ?6 other queues have one. A changed rate keeps the number of
+-- used tokens, up to its burst.
 INSERT INTO stanchion_jobs_rates AS old (queue, tokens, period_us, burst, interval_us, full_at_us)
 SELECT ?1, ?2, ?3, ?4, ?5, ?7
 WHERE (SELECT count(*) FROM stanchion_jobs_rates WHERE queue <> ?1) < ?6

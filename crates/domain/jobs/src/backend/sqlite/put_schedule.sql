@@ -1,5 +1,6 @@
--- Creates or replaces a schedule. It starts again if its definition changes, or if its tick is more than a minute ahead of the clock.
--- A schedule with a producer counts against the bounds, and replaces only its own definition, as the caller has read it.
+-- Creates or replaces a schedule. It starts again if its definition changes, or if its tick is more
+-- than a minute ahead of the clock. A schedule with a producer counts against the bounds, and
+-- replaces only its own definition, as the caller has read it.
 INSERT INTO stanchion_jobs_schedules AS s (name, definition, producer, fired_us)
 SELECT ?1, ?2, ?3, ?4
 WHERE ?3 IS NULL OR (

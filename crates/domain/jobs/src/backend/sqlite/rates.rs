@@ -60,7 +60,8 @@ pub(super) fn bucket(
         })
     });
     let mut found = found.optional()?;
-    // The clock was set back. The bucket is empty, but the queue need not wait for the clock to catch up.
+    // The clock was set back. The bucket is empty, but the queue need not wait for the clock to
+    // catch up.
     if let Some(bucket) = found.as_mut().filter(|bucket| bucket.credit_us < 0) {
         bucket.credit_us = 0;
         store(connection, now, bucket)?;

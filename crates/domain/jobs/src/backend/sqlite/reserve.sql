@@ -1,6 +1,7 @@
 -- Reserves a worker for a suspect, unless it has reserved another.
--- The reservation ends when the oldest job of the worker has run for one lease (at most 10 seconds) or an eighth of the suspect's wait,
--- whichever is longer. A long job thus stops no worker, and the suspect outwaits jobs of any length. Unless renewed, it ends in a minute.
+-- The reservation ends when the oldest job of the worker has run for one lease (at most 10 seconds)
+-- or an eighth of the suspect's wait, whichever is longer. A long job thus stops no worker, and the
+-- suspect outwaits jobs of any length. Unless renewed, it ends in a minute.
 UPDATE stanchion_jobs_jobs
 SET reserved_worker = ?2, reserved_until_us = min(
     ?3 + 60000000,

@@ -1,5 +1,5 @@
--- Number of further leases that a worker may get; no row if there is no limit. ?2 is the group limit of the suspect that it claims, or
--- NULL for other jobs.
+-- Number of further leases that a worker may get; no row if there is no limit. ?2 is the group
+-- limit of the suspect that it claims, or NULL for other jobs.
 SELECT max(
     coalesce(min(min(group_limit), ?2), min(group_limit), ?2)
         - (SELECT count(*) FROM stanchion_jobs_jobs WHERE state = 'running' AND worker = ?1),

@@ -158,7 +158,8 @@ pub(super) fn free_key(
     Ok(())
 }
 
-/// Moves a job to the history. `reason` is that of the job, and can differ from that of its attempt.
+/// Moves a job to the history. `reason` is that of the job, and can differ from that of its
+/// attempt.
 fn end(
     connection: &Connection,
     now: Timestamp,
@@ -328,7 +329,8 @@ pub(super) fn cancel_all(
     Ok(cancelled)
 }
 
-/// Cancels a job like [`JobStore::cancel`](crate::backend::JobStore::cancel), also in a SQLite file that no store has opened.
+/// Cancels a job like [`JobStore::cancel`](crate::backend::JobStore::cancel), also in a SQLite file
+/// that no store has opened.
 ///
 /// # Errors
 /// Errors of the database.

@@ -1,5 +1,5 @@
--- Counts ended jobs by queue. Each state has an index in the order of time. Delayed jobs and dead letters are no load, so their
--- cancellations do not count.
+-- Counts ended jobs by queue. Each state has an index in the order of time. Delayed jobs and dead
+-- letters are no load, so their cancellations do not count.
 SELECT queue, sum(served), sum(served * (finished_at_us - coalesce(started_at_us, finished_at_us))), sum(NOT served)
 FROM (
     SELECT * FROM (

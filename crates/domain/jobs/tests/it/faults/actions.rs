@@ -69,7 +69,8 @@ pub(super) struct Setup {
 }
 
 impl Setup {
-    /// Injects a fault while jobs are running. Then waits until these attempts have ended and the workers run other jobs.
+    /// Injects a fault while jobs are running. Then waits until these attempts have ended and the
+    /// workers run other jobs.
     pub(super) async fn inject(&self, fault: Fault) {
         let clock = Clock::system();
         let running = self.wait_for_jobs(fault).await;
@@ -86,7 +87,8 @@ impl Setup {
         );
     }
 
-    /// Waits until the affected workers run jobs, none of which is suspected. Returns all running jobs.
+    /// Waits until the affected workers run jobs, none of which is suspected. Returns all running
+    /// jobs.
     async fn wait_for_jobs(&self, fault: Fault) -> Vec<JobRow> {
         let found = Mutex::new(Vec::new());
         let is_ready = || async {
@@ -176,8 +178,8 @@ impl Setup {
         assert_eq!(after, before, "a worker changed jobs that it had lost");
     }
 
-    /// Pauses a worker while it holds jobs, and returns these jobs. None of them runs alone, because the pause would then look like
-    /// a crash by a poisonous job.
+    /// Pauses a worker while it holds jobs, and returns these jobs. None of them runs alone,
+    /// because the pause would then look like a crash by a poisonous job.
     async fn pause(&self, worker: usize) -> Vec<JobRow> {
         let found = Mutex::new(Vec::new());
         let is_paused = || async {
@@ -198,7 +200,8 @@ impl Setup {
         found.into_inner().unwrap()
     }
 
-    /// Pauses a worker with jobs, but outside of a transaction, which would block all others on SQLite.
+    /// Pauses a worker with jobs, but outside of a transaction, which would block all others on
+    /// SQLite.
     async fn pause_between_transactions(&self, worker: usize) -> Vec<JobRow> {
         for _ in 0..100 {
             let held = self.pause(worker).await;
@@ -209,7 +212,8 @@ impl Setup {
                 return held;
             }
             self.workers.process(worker).resume();
-            // On a busy machine, an immediate second pause would stop the worker before it has run, in the same transaction.
+            // On a busy machine, an immediate second pause would stop the worker before it has run,
+            // in the same transaction.
             let has_continued =
                 || async { self.observer.last_completion().await.expect("a database") > now };
             eventually("jobs are completed again", LONG, has_continued).await;
@@ -240,7 +244,8 @@ fn is_held_by(worker: usize, job: &JobRow) -> bool {
 
 /// Number of bytes by which files may still grow.
 const ROOM: u64 = 256 << 10;
-/// Difference between the largest file and the history, and the size of the history. A segment of the write-ahead log counts as a file.
+/// Difference between the largest file and the history, and the size of the history. A segment of
+/// the write-ahead log counts as a file.
 const SIZES: &str = "SELECT greatest(1048576, max(pg_relation_size(oid))) - pg_relation_size('stanchion_jobs.history'),
     pg_relation_size('stanchion_jobs.history') FROM pg_class WHERE relkind IN ('r', 'i', 't')";
 const MAX_ROUNDS: usize = 20;
@@ -249,8 +254,8 @@ const ENABLE_VACUUM: &str = "ALTER TABLE stanchion_jobs.history RESET (autovacuu
 /// Adds a dead copy of each row to the history.
 const COPY: &str = "UPDATE stanchion_jobs.history SET kind = kind;";
 
-/// Makes the history the largest file of the database, so that it reaches the limit first. Every completion needs space there. Returns
-/// its size.
+/// Makes the history the largest file of the database, so that it reaches the limit first. Every
+/// completion needs space there. Returns its size.
 async fn bloat(database: &Database) -> u64 {
     database.psql(DISABLE_VACUUM).await;
     for round in 1..=MAX_ROUNDS {

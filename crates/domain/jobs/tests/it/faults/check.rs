@@ -14,7 +14,8 @@ pub(super) struct Expected {
     pub(super) acknowledged: bool,
 }
 
-/// Maximum number of leases that a job loses together with others: three halvings of eight jobs, and nine faults.
+/// Maximum number of leases that a job loses together with others: three halvings of eight jobs,
+/// and nine faults.
 const SHARED_LOSSES: u32 = 12;
 
 /// Fields of a stored job that are checked.
@@ -133,7 +134,8 @@ impl History {
         breaches
     }
 
-    /// Whether leases expired and every plan occurred. Otherwise the absence of breaches proves little.
+    /// Whether leases expired and every plan occurred. Otherwise the absence of breaches proves
+    /// little.
     pub(super) fn is_conclusive(&self) -> bool {
         let plans: BTreeSet<Plan> = self.expected.values().map(|one| one.plan).collect();
         plans.len() == 5 && self.jobs.iter().any(|job| job.lost_leases > 0)

@@ -1,4 +1,5 @@
-//! The concurrency keys and the rate of the jobs under test, and the checks that no fault has let a job pass them.
+//! The concurrency keys and the rate of the jobs under test, and the checks that no fault has let a
+//! job pass them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -74,7 +75,8 @@ pub(super) fn check_keys(jobs: &[JobRow]) {
     }
 }
 
-/// A suspect starts some time after its claim, so each slot of a worker can add one start to an interval.
+/// A suspect starts some time after its claim, so each slot of a worker can add one start to an
+/// interval.
 pub(super) fn check_rate(jobs: &[JobRow]) {
     let paced = jobs.iter().filter(|job| job.queue == paced_queue());
     let mut starts: Vec<Timestamp> = paced.flat_map(starts).collect();

@@ -63,8 +63,9 @@ impl Observer {
         Ok(recent.first().map(|one| one.finished_at))
     }
 
-    /// Whether jobs are running, no input is suspected and no lease is about to expire. If a worker is killed now, none of its jobs
-    /// runs alone, so that its death is not mistaken for a crash on an input.
+    /// Whether jobs are running, no input is suspected and no lease is about to expire. If a worker
+    /// is killed now, none of its jobs runs alone, so that its death is not mistaken for a crash on
+    /// an input.
     pub(super) async fn is_stable(&self) -> bool {
         let is_stable = async || -> Result<bool, JobsError> {
             let running = self.running().await?;

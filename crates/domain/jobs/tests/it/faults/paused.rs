@@ -18,7 +18,8 @@ use crate::databases;
 use crate::faulty::Faulty;
 use crate::worker::bench::{Gate, config, handlers, runner, spawn};
 
-/// Number of the job whose first attempt is paused until its lease has expired. It does not lock its row.
+/// Number of the job whose first attempt is paused until its lease has expired. It does not lock
+/// its row.
 const PAUSED: u64 = 101;
 /// Numbers of the other jobs: two that fail once, one that panics, and correct ones.
 const OTHERS: [u64; 7] = [1, 3, 5, 7, 49, 149, 199];
@@ -30,7 +31,8 @@ struct Attempts {
     first_ended: Semaphore,
 }
 
-/// Pauses the first attempt of a job at its gate. Later attempts wait until the first one has ended.
+/// Pauses the first attempt of a job at its gate. Later attempts wait until the first one has
+/// ended.
 fn pausing(tasks: &TaskRunner, attempts: &Arc<Attempts>, paused: JobId) -> Handlers {
     let tasks = tasks.clone();
     let attempts = Arc::clone(attempts);
@@ -53,7 +55,8 @@ fn pausing(tasks: &TaskRunner, attempts: &Arc<Attempts>, paused: JobId) -> Handl
     })
 }
 
-/// Runs some jobs. One worker loses its lease, and continues while a second worker runs the same job.
+/// Runs some jobs. One worker loses its lease, and continues while a second worker runs the same
+/// job.
 async fn run(subject: &Subject) -> History {
     let job_store = &subject.backend;
     let tasks = TaskRunner::new(subject.store.clone());

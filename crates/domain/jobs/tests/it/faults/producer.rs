@@ -52,7 +52,8 @@ impl Producer {
         let mut pace = tokio::time::interval(Duration::from_millis(50));
         while acknowledged < minimum || !self.may_end.load(Ordering::SeqCst) {
             pace.tick().await;
-            // A crash takes several leases to clear up. On a fast machine the next one would come first, and no fault could be injected.
+            // A crash takes several leases to clear up. On a fast machine the next one would come
+            // first, and no fault could be injected.
             let aborts = (next..next + BATCH).any(|number| Plan::of(number) == Plan::Aborts);
             if aborts && next > 0 && !observer.is_stable().await {
                 next += BATCH;
@@ -65,7 +66,8 @@ impl Producer {
         }
     }
 
-    /// Enqueues jobs and returns how many were acknowledged. After an unknown commit they may exist.
+    /// Enqueues jobs and returns how many were acknowledged. After an unknown commit they may
+    /// exist.
     async fn enqueue(&self, numbers: Range<u64>) -> u64 {
         let jobs = numbers.clone().map(|number| {
             let job = self.tasks.jobs.job::<Task>(&number);

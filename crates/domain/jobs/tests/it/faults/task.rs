@@ -1,4 +1,5 @@
-//! The jobs under test. Each writes an effect in the transaction that completes it. Some are poison.
+//! The jobs under test. Each writes an effect in the transaction that completes it. Some are
+//! poison.
 
 use std::io::{self, Write as _};
 use std::time::Duration;
@@ -26,7 +27,8 @@ pub(super) enum Plan {
 }
 
 impl Plan {
-    /// In a hundred jobs, one is poison and one fails once. One of forty poisonous jobs aborts its process.
+    /// In a hundred jobs, one is poison and one fails once. One of forty poisonous jobs aborts its
+    /// process.
     pub(super) fn of(number: u64) -> Self {
         match (number % 100, number / 100 % 40) {
             (49, _) => Self::FailsOnce,
@@ -73,7 +75,8 @@ impl Job for Task {
     }
 }
 
-/// Effect of a job: a row in a queue without workers. It has no unique key, so that a second effect would be visible.
+/// Effect of a job: a row in a queue without workers. It has no unique key, so that a second effect
+/// would be visible.
 pub(super) struct Mark;
 
 /// Attempt that wrote an effect.
@@ -122,8 +125,8 @@ impl TaskRunner {
 
     /// Runs a job. Half of them lock the job first; the others rely on the check at the completion.
     pub(super) async fn run(&self, number: u64, context: &Context) -> Result<(), Failure> {
-        // The workers must have jobs for as long as the faults last, and slow jobs need less CPU time for that. The first jobs are
-        // always fast, so that they would exceed their rate.
+        // The workers must have jobs for as long as the faults last, and slow jobs need less CPU
+        // time for that. The first jobs are always fast, so that they would exceed their rate.
         if small_or_large(number >= FIRST_JOBS, false) {
             hold("a job is slow", Duration::from_millis(150)).await;
         }

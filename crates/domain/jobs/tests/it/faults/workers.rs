@@ -23,7 +23,8 @@ struct Shared {
 }
 
 impl Workers {
-    /// Starts `workers` processes. `process` gets the number of the worker, and a name that is new after each restart.
+    /// Starts `workers` processes. `process` gets the number of the worker, and a name that is new
+    /// after each restart.
     pub(super) fn start(
         workers: usize,
         process: impl Fn(usize, &str) -> Process + Send + Sync + 'static,

@@ -151,7 +151,8 @@ async fn repeated_crashes_quarantine_an_input_and_no_other(TestQueue { subject, 
     worker.stop().await;
 }
 
-/// Claims the waiting suspected job and keeps it. A claim skips the job while that of a running worker has locked it.
+/// Claims the waiting suspected job and keeps it. A claim skips the job while that of a running
+/// worker has locked it.
 async fn take_suspected(subject: &Subject, holder: Holder) -> Fence {
     let fence = OnceLock::new();
     let take = || async {

@@ -121,7 +121,8 @@ async fn a_suspect_reserves_one_worker_in_all_queues_for_a_while(
     };
     let held = get("other", "a").await;
     get("other", "b").await;
-    // The suspect waits for the job of `b` only for the lease that `b` asks for, or for an eighth of its own wait.
+    // The suspect waits for the job of `b` only for the lease that `b` asks for, or for an eighth
+    // of its own wait.
     let is_released = || async {
         let claimed = claim(&server, "b", 1).await;
         claimed.iter().any(|job| job.fence.job == ids[1])

@@ -26,8 +26,8 @@ async fn with_clock(subject: &Subject, clock: Clock) -> Subject {
     Subject::new(store, backend.clone(), backend)
 }
 
-/// Creates a job of a dead worker, a returned one, a new one, and two of one key, in a queue with a rate.
-/// The second result is a job for next week.
+/// Creates a job of a dead worker, a returned one, a new one, and two of one key, in a queue with a
+/// rate. The second result is a job for next week.
 async fn fill(subject: &Subject) -> (Vec<JobId>, JobId) {
     let rate = Rate::new(100, Duration::from_secs(1), 2).unwrap();
     assert!(subject.backend.put_rate(queue("main"), rate).await.unwrap());

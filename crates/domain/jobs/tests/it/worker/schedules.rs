@@ -16,7 +16,8 @@ on_both_databases! {
 const DAY_US: i64 = 24 * 60 * 60 * 1_000_000;
 
 async fn two_workers_run_a_schedule_once(TestQueue { subject, .. }: TestQueue) {
-    // Several times were missed, of which only the last is made up for. The next one is a year away.
+    // Several times were missed, of which only the last is made up for. The next one is a year
+    // away.
     let now = subject.backend.now().await.unwrap();
     let missed = Timestamp::from_micros(now.as_micros() - 1000 * DAY_US);
     let row = ScheduleRow {

@@ -56,7 +56,8 @@ impl Waiting {
         self.job_store.faults.claim_calls.load(Ordering::SeqCst)
     }
 
-    /// Sends a request for one job from each of the workers with these numbers, and waits for as many claims.
+    /// Sends a request for one job from each of the workers with these numbers, and waits for as
+    /// many claims.
     async fn add(&mut self, name: &str, workers: std::ops::Range<usize>) {
         let expected = self.claims() + workers.len();
         for n in workers {
@@ -116,7 +117,8 @@ async fn jobs_of_another_queue_cost_idle_workers_no_claims(TestQueue { subject, 
     run_jobs(&subject).await;
     assert_eq!(idle.claims() - before, 0, "claims for another queue's jobs");
 
-    // A job of their own queue wakes one request, which wakes the next. PostgreSQL delivers the hint a second time.
+    // A job of their own queue wakes one request, which wakes the next. PostgreSQL delivers the
+    // hint a second time.
     let id = enqueue_with(&subject, "own", |job| job.queue = queue("idle")).await;
     assert_eq!(idle.next_job().await, id);
     embedded.stop().await;

@@ -22,8 +22,8 @@ const COUNT: &str = include_str!("postgres/count.sql");
 /// Performs operations in one transaction, with one round trip to read and one to write.
 ///
 /// # Errors
-/// [`StoreError::Conflict`] when another server created one of the buckets at the same time, [`StoreError::Busy`] when another
-/// client has locked one for too long.
+/// [`StoreError::Conflict`] when another server created one of the buckets at the same time,
+/// [`StoreError::Busy`] when another client has locked one for too long.
 pub(super) async fn perform(
     postgres: &Postgres,
     operations: &[Operation],
@@ -34,7 +34,8 @@ pub(super) async fn perform(
         let (buckets, now_us) = match load(&mut transaction, operations).await {
             Ok(loaded) => loaded,
             Err(error) => {
-                // The server reports an error before it releases the locks. Without this wait, free rows would seem to be locked.
+                // The server reports an error before it releases the locks. Without this wait, free
+                // rows would seem to be locked.
                 let _lost_connection = transaction.rollback().await;
                 return Err(error);
             }
@@ -47,7 +48,8 @@ pub(super) async fn perform(
         transaction.commit_with(save(&buckets)).await?;
         Ok((replies, buckets.created().clone()))
     };
-    // Not `timed_commit`, because checks of limits must not wait for writes that wait for locked rows.
+    // Not `timed_commit`, because checks of limits must not wait for writes that wait for locked
+    // rows.
     postgres.timed("limit_buckets", run).await
 }
 
@@ -74,7 +76,8 @@ async fn load(
     Ok((DurableBuckets::new(loaded), now_us))
 }
 
-/// Returns the statements that store the changes. They fail if another server has created a row that was missing.
+/// Returns the statements that store the changes. They fail if another server has created a row
+/// that was missing.
 fn save(buckets: &DurableBuckets) -> Pipeline {
     let mut pipeline = Pipeline::new();
     let created = buckets.created();

@@ -7,7 +7,8 @@ use crate::bucket::Shape;
 use crate::gossip::Spent;
 use crate::{Limit, Rate};
 
-/// Identity of a bucket: a [`LimitId`], and a hash of the limit's name and the key. It hides the key and has a fixed length.
+/// Identity of a bucket: a [`LimitId`], and a hash of the limit's name and the key. It hides the
+/// key and has a fixed length.
 pub(super) type BucketId = [u8; 16];
 /// Hash of a limit's name. A node can get counters of a limit before it knows that limit.
 pub(super) type LimitId = [u8; 4];
@@ -50,7 +51,8 @@ pub(super) fn parse_name(text: &str) -> Option<BucketId> {
     Some(id.to_be_bytes())
 }
 
-/// Counter of a node for a bucket, with the limit of the bucket. Nodes that do not know the bucket yet need the limit.
+/// Counter of a node for a bucket, with the limit of the bucket. Nodes that do not know the bucket
+/// yet need the limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct CounterUpdate {
     pub(super) spent: Spent,

@@ -1,4 +1,5 @@
-//! State of a node: its buckets, the counters of other nodes, and the age of their updates. Pure: `now` is an argument.
+//! State of a node: its buckets, the counters of other nodes, and the age of their updates. Pure:
+//! `now` is an argument.
 
 mod round;
 
@@ -23,7 +24,8 @@ pub(super) struct State {
     config: GossipConfig,
     generation: u64,
     born_us: u64,
-    /// Last moment at which a limit had no room for a counter. Its unknown buckets were empty then, and those of others at the start.
+    /// Last moment at which a limit had no room for a counter. Its unknown buckets were empty then,
+    /// and those of others at the start.
     crowded_us: HashMap<LimitId, u64>,
     entries: HashMap<BucketId, Entry>,
     /// Number of entries of each limit.
@@ -45,7 +47,8 @@ struct View {
     round: u64,
     /// Its clock in that round.
     clock_us: u64,
-    /// Latest moment of this node's clock that it had received by then. All its earlier admissions are known here.
+    /// Latest moment of this node's clock that it had received by then. All its earlier admissions
+    /// are known here.
     known_until_us: Option<u64>,
 }
 
@@ -110,8 +113,9 @@ impl State {
         }
     }
 
-    /// The bucket of a limit, after its changes. It gets its initial tokens at the first use on this node, because counters do not
-    /// contain them. A known bucket is stored even if the call is denied, so that neither happens twice.
+    /// The bucket of a limit, after its changes. It gets its initial tokens at the first use on
+    /// this node, because counters do not contain them. A known bucket is stored even if the call
+    /// is denied, so that neither happens twice.
     fn account_of(
         &mut self,
         id: &BucketId,
@@ -309,7 +313,8 @@ impl State {
         Ok(())
     }
 
-    /// Largest possible age of a node's updates. A node that does not know this one yet counts from this node's start.
+    /// Largest possible age of a node's updates. A node that does not know this one yet counts from
+    /// this node's start.
     fn age(&self, view: View, now_us: u64) -> Duration {
         let known_until_us = view.known_until_us.unwrap_or(self.born_us);
         Duration::from_micros(now_us.saturating_sub(known_until_us))
@@ -369,7 +374,8 @@ impl State {
             return Err("crowded");
         }
         let account = match self.entries.get(&id) {
-            // This node may get no calls for the key, so it also learns of a change from the counters.
+            // This node may get no calls for the key, so it also learns of a change from the
+            // counters.
             Some(entry) if update.since_us > entry.since_us => {
                 let since_us = self.start(&id).own(update.since_us).min(now_us);
                 let at_us = since_us.max(entry.account.at_us());

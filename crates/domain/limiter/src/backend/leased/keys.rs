@@ -9,7 +9,8 @@ use hashbrown::HashTable;
 use crate::lease::{LeaseManager, LeasedTokens, Terms};
 use crate::{Check, Decision, Limit, observe};
 
-/// Leases of one key under one version of a limit. A changed limit starts without leases and without a cached denial.
+/// Leases of one key under one version of a limit. A changed limit starts without leases and
+/// without a cached denial.
 #[derive(Debug)]
 pub(super) struct LeasedKey {
     pub(super) leased: LeasedTokens,
@@ -52,8 +53,8 @@ impl LeasedKey {
         self.bound.store(decision.bound, Ordering::Relaxed);
     }
 
-    /// Decision on tokens of a lease. The remaining tokens are those of the lease and of the last response from the store: an
-    /// estimate, because time and other servers change the bucket.
+    /// Decision on tokens of a lease. The remaining tokens are those of the lease and of the last
+    /// response from the store: an estimate, because time and other servers change the bucket.
     pub(super) fn local(&self, check: &Check<'_>, left: u64, allowed: bool) -> Decision {
         let remaining = left.saturating_add(self.remaining.load(Ordering::Relaxed));
         Decision {
@@ -99,7 +100,8 @@ pub(super) struct LeasedKeys {
     created: AtomicU64,
 }
 
-/// A shard on separate cache lines. Each reader changes the lock's counter, which must not slow the other shards.
+/// A shard on separate cache lines. Each reader changes the lock's counter, which must not slow the
+/// other shards.
 #[derive(Debug, Default)]
 #[repr(align(128))]
 struct PaddedShard(RwLock<Shard>);

@@ -24,10 +24,11 @@ struct Taken {
 }
 
 impl Leased {
-    /// Takes all costs or none. Leased tokens are taken first, and returned to their leases when the store denies the rest.
+    /// Takes all costs or none. Leased tokens are taken first, and returned to their leases when
+    /// the store denies the rest.
     ///
-    /// If a lease has ended in the meantime, its tokens count as spent. They must not return to the bucket, because the bucket may
-    /// have replaced them.
+    /// If a lease has ended in the meantime, its tokens count as spent. They must not return to the
+    /// bucket, because the bucket may have replaced them.
     pub(super) async fn check_several(
         &self,
         checks: &[Check<'_>],
@@ -85,10 +86,11 @@ impl Leased {
         }
     }
 
-    /// Takes tokens from leases, and lets the store decide the other checks. The caller holds the `turn` of all keys.
+    /// Takes tokens from leases, and lets the store decide the other checks. The caller holds the
+    /// `turn` of all keys.
     ///
-    /// The turn of a key ends as soon as a lease has paid. Otherwise all calls about a popular key would wait for each other while
-    /// the store checks another limit.
+    /// The turn of a key ends as soon as a lease has paid. Otherwise all calls about a popular key
+    /// would wait for each other while the store checks another limit.
     async fn check_in_turn(&self, parts: &mut [Part<'_>]) -> Result<Vec<Decision>, LimiterError> {
         let inner = &*self.0;
         for at in 0..parts.len() {
@@ -132,7 +134,8 @@ impl Leased {
     ) -> Result<Vec<Decision>, LimiterError> {
         let is_admitted = checked.iter().all(|decision| decision.allowed);
         let now_us = self.0.now_us();
-        // A lease may have expired during the store's check. Then the call is denied, and the store's tokens are spent.
+        // A lease may have expired during the store's check. Then the call is denied, and the
+        // store's tokens are spent.
         let allowed = is_admitted && !parts.iter().any(|part| part.has_expired(now_us));
         let mut checked = checked.into_iter();
         let decide = |part: &Part<'_>| {

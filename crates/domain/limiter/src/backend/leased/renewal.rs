@@ -6,7 +6,8 @@ use crate::backend::{LeaseId, LeaseRequest, LendResult, Settled};
 use crate::lease::{Order, Step, TakeResult, micros};
 use crate::{Check, Decision, LimiterError, observe};
 
-/// Attempts to cover a cost by leases before the store checks it. Other calls may use up a new lease first.
+/// Attempts to cover a cost by leases before the store checks it. Other calls may use up a new
+/// lease first.
 const ATTEMPTS: usize = 4;
 
 /// Requests to the store.
@@ -180,7 +181,8 @@ impl Inner {
         });
     }
 
-    /// Remaining tokens, including the unspent leases of this server. Leases of other servers count as spent.
+    /// Remaining tokens, including the unspent leases of this server. Leases of other servers count
+    /// as spent.
     pub(super) async fn peek(&self, check: &Check<'_>) -> Result<Decision, LimiterError> {
         let Some(key) = self.keys.find(check, Arc::clone) else {
             return self.check_in_store(None, check).await;

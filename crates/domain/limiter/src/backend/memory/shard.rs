@@ -138,7 +138,8 @@ impl Shard {
         }
     }
 
-    /// Stores the marker of a cost with an id. Returns the check, with a cost of 0 if it is a retry.
+    /// Stores the marker of a cost with an id. Returns the check, with a cost of 0 if it is a
+    /// retry.
     pub(super) fn once<'a>(
         &mut self,
         check: Check<'a>,
@@ -159,7 +160,8 @@ impl Shard {
         Ok(check)
     }
 
-    /// Removes full buckets if that is due, and returns whether the limit of a check has room for another one.
+    /// Removes full buckets if that is due, and returns whether the limit of a check has room for
+    /// another one.
     fn make_room(&mut self, check: &Check<'_>, now_us: u64) -> bool {
         let has_room = |shard: &Self| {
             let buckets = shard.limits.get(check.limit().namespace());
@@ -167,7 +169,8 @@ impl Shard {
         };
         if self.count >= self.clean_at || (!has_room(self) && now_us >= self.next_search_us) {
             self.remove_full(now_us);
-            // The next search happens when the number has doubled, so the cost per new bucket is constant.
+            // The next search happens when the number has doubled, so the cost per new bucket is
+            // constant.
             self.clean_at = (2 * self.count).max(LEAST_TO_CLEAN);
             self.next_search_us = now_us.saturating_add(SEARCH_EVERY_US);
         }

@@ -22,8 +22,9 @@ pub(super) fn takes(operation: &Operation) -> bool {
     }
 }
 
-/// Whether an operation may be sent again when its outcome is unknown. A repeated check takes at most twice, and leases have an
-/// identity; without a marker, a repeated refund would create tokens, and a repeated postpaid cost a debt.
+/// Whether an operation may be sent again when its outcome is unknown. A repeated check takes at
+/// most twice, and leases have an identity; without a marker, a repeated refund would create
+/// tokens, and a repeated postpaid cost a debt.
 pub(super) fn is_repeatable(operation: &Operation) -> bool {
     match operation {
         Operation::Charge(bucket, cost) | Operation::Refund(bucket, cost) => {
@@ -42,7 +43,8 @@ struct Arguments {
     arguments: Vec<Vec<u8>>,
 }
 
-/// Appends the keys and arguments of operations on buckets with the same hash tag to the script command.
+/// Appends the keys and arguments of operations on buckets with the same hash tag to the script
+/// command.
 pub(super) fn encode(
     mut command: Cmd,
     epoch_key: &str,
@@ -224,7 +226,8 @@ fn one(response: &Value, epoch: &Epoch) -> Option<Response> {
     })
 }
 
-/// Combines the replies of all parts of a bucket to their shares of a postpaid cost; `None` if one is invalid.
+/// Combines the replies of all parts of a bucket to their shares of a postpaid cost; `None` if one
+/// is invalid.
 pub(super) fn sum(mut responses: Vec<Response>, cost: u64) -> Option<Response> {
     let mut sum = responses.pop()?;
     let level = sum.levels.first_mut()?;

@@ -1,8 +1,8 @@
 -- Performs operations on buckets, in their order and at one time of the server's clock.
 --
 -- KEYS: the key of the epoch, the key of the node, and the keys of the buckets.
--- ARGV: the mode ("fenced", "acknowledged", "managed" or "unprotected"), the quarantine in microseconds, 1 if the caller has read
--- the server's settings or else 0, and the operations:
+-- ARGV: the mode ("fenced", "acknowledged", "managed" or "unprotected"), the quarantine in
+-- microseconds, 1 if the caller has read the server's settings or else 0, and the operations:
 --   check n (bucket cost)*n                          takes all costs or none
 --   charge bucket cost                               takes a cost, below zero if necessary
 --   refund bucket cost                               returns a cost; 2^53 or more resets the bucket
@@ -10,8 +10,9 @@
 --                                                    index in KEYS, exists
 --   lend bucket id tokens microseconds n (settled)*n settles leases, and grants one
 --   settle bucket n (settled)*n                      settles leases
--- A bucket is its index in KEYS and its shape: units per token, units per microsecond, and tokens of a full bucket.
--- At its first mention, the initial content and the history of its limit follow; see origin.rs.
+-- A bucket is its index in KEYS and its shape: units per token, units per microsecond, and tokens
+-- of a full bucket. At its first mention, the initial content and the history of its limit follow;
+-- see origin.rs.
 -- A settled lease is its id, its epoch and its unspent tokens.
 -- Returns the epoch and a list of integers for each operation.
 
@@ -27,8 +28,8 @@ local function number()
     return tonumber(word())
 end
 
--- An epoch is a period in which Redis has lost no debit. A new one starts if the stored one is missing, if its buckets may be
--- incomplete, or if the clock stepped back to before its start.
+-- An epoch is a period in which Redis has lost no debit. A new one starts if the stored one is
+-- missing, if its buckets may be incomplete, or if the clock stepped back to before its start.
 local mode, replication, replid = ARGV[1], '', ''
 if mode ~= 'unprotected' then
     replication = redis.call('INFO', 'replication')
@@ -68,12 +69,13 @@ local function may_have_lost_debits()
     end
     local predecessor = string.match(replication, 'master_replid2:(%x+)')
     if string.find(predecessor, '^0+$') then
-        -- A primary also takes a new ID when it creates or frees its replication backlog: for its first replica or a backup, and
-        -- some time after the last one has left. Unlike a promotion, this records no predecessor.
+        -- A primary also takes a new ID when it creates or frees its replication backlog: for its
+        -- first replica or a backup, and some time after the last one has left. Unlike a promotion,
+        -- this records no predecessor.
         return process() ~= last_process
     end
-    -- With acknowledgements, a promoted replica has all debits. A server that restarts from a snapshot also names the previous
-    -- ID, but its process has received nothing from a primary.
+    -- With acknowledgements, a promoted replica has all debits. A server that restarts from a
+    -- snapshot also names the previous ID, but its process has received nothing from a primary.
     return mode ~= 'acknowledged' or predecessor ~= last_replid or replicated_bytes() == '0'
 end
 
@@ -81,7 +83,8 @@ local is_first = not epoch
 local has_epoch = start and start <= now
 if not has_epoch or may_have_lost_debits() then
     if has_epoch and ARGV[3] == '0' then
-        -- A managed Redis would keep its buckets, and any other must not use them. The caller's next probe tells which this is.
+        -- A managed Redis would keep its buckets, and any other must not use them. The caller's
+        -- next probe tells which this is.
         return redis.error_reply('ERR Redis has failed over, and its settings have not been read yet')
     end
     start = now
@@ -122,7 +125,8 @@ local function remove_lease(bucket, at)
     table.remove(bucket.leases, at)
 end
 
--- Removes expired leases without a credit, each at its own end. From then on the bucket can fill further.
+-- Removes expired leases without a credit, each at its own end. From then on the bucket can fill
+-- further.
 local function expire(bucket, moment)
     while true do
         local first
@@ -195,7 +199,8 @@ local function unknown(initial, history, burst)
     return math.min(tokens, burst), at
 end
 
--- Returns the moment before which the unknown buckets of a limit do not fill, or 0; see `Origin::is_ahead`.
+-- Returns the moment before which the unknown buckets of a limit do not fill, or 0; see
+-- `Origin::is_ahead`.
 local function empty_until(initial, history)
     return initial == 'empty' and tonumber(string.match(history, '^%d+') or 0) or 0
 end
@@ -211,7 +216,8 @@ local function denial(bucket)
     return bucket.at > now and QUARANTINED or DENIED
 end
 
--- After the clock stepped back, the bucket fills from the current time on, and its leases keep their remaining time.
+-- After the clock stepped back, the bucket fills from the current time on, and its leases keep
+-- their remaining time.
 local function step_back(bucket, place)
     if bucket.at > now and bucket.at > open then
         local step = bucket.at - math.max(now, open)
@@ -248,7 +254,8 @@ local function has_shape(bucket, shape)
     return bucket.per_token == shape.per_token and bucket.per_micro == shape.per_micro and bucket.burst == shape.burst
 end
 
--- Changes the shape at a moment, and returns whether it was another one. The tokens that fit remain, with their fraction.
+-- Changes the shape at a moment, and returns whether it was another one. The tokens that fit
+-- remain, with their fraction.
 local function reshape(bucket, shape, moment)
     if has_shape(bucket, shape) then
         return false
@@ -262,10 +269,12 @@ local function reshape(bucket, shape, moment)
     return true
 end
 
--- Applies each change of the limit at the moment at which it was made, like `LendingBucket::follow`.
+-- Applies each change of the limit at the moment at which it was made, like
+-- `LendingBucket::follow`.
 --
--- The result is stored also for a denied call, because the key of a lowered limit must live longer. The exception is a shape that
--- the caller's history lacks: it may be newer, and the denials of a lagging server must not keep the bucket at the previous rate.
+-- The result is stored also for a denied call, because the key of a lowered limit must live longer.
+-- The exception is a shape that the caller's history lacks: it may be newer, and the denials of a
+-- lagging server must not keep the bucket at the previous rate.
 local function follow(bucket, place, shape, history)
     local versions, at = versions_of(history), bucket.at
     local is_outdated, may_store, has_changed = not has_shape(bucket, shape), #versions == 0, false
@@ -322,7 +331,8 @@ local function micros(bucket, units)
     return math.ceil(units / bucket.per_micro) + math.max(0, bucket.at - now)
 end
 
--- Microseconds until the bucket holds a cost. A cost that does not fit beside the leased tokens waits until leases expire.
+-- Microseconds until the bucket holds a cost. A cost that does not fit beside the leased tokens
+-- waits until leases expire.
 local function until_held(bucket, cost)
     local needed = cost * bucket.per_token
     local units, lent, moment = bucket.units, bucket.lent, math.max(bucket.at, now)
@@ -343,7 +353,8 @@ local function until_held(bucket, cost)
     return math.max(0, math.ceil((needed - units) / bucket.per_micro)) + moment - now
 end
 
--- Appends the whole tokens, the microseconds until the bucket holds the cost and until it is full, and the owed tokens.
+-- Appends the whole tokens, the microseconds until the bucket holds the cost and until it is full,
+-- and the owed tokens.
 local function level(reply, bucket, cost)
     local tokens = math.floor(bucket.units / bucket.per_token)
     table.insert(reply, math.max(0, tokens))
@@ -466,11 +477,13 @@ for place in pairs(changed) do
     local bucket = loaded[place]
     local held = { epoch, bucket.per_token, bucket.per_micro, bucket.burst, bucket.units, bucket.at }
     if bucket.units < 0 then
-        -- A debt is the id of a lease without tokens, so that a bucket without debt needs no field for it.
+        -- A debt is the id of a lease without tokens, so that a bucket without debt needs no field
+        -- for it.
         held[5], held[7], held[8], held[9] = 0, -bucket.units, 0, bucket.at
     end
     local ends = bucket.at + (bucket.burst * bucket.per_token - bucket.units) / bucket.per_micro
-    -- After a reset, a bucket can have more tokens than an unknown one. It must live until that is full too.
+    -- After a reset, a bucket can have more tokens than an unknown one. It must live until that is
+    -- full too.
     local tokens, at = unknown(bucket.initial, bucket.history, bucket.burst)
     at = math.max(at, empty_until(bucket.initial, bucket.history))
     ends = math.max(ends, at + (bucket.burst - tokens) * bucket.per_token / bucket.per_micro)

@@ -66,8 +66,8 @@ impl Connection {
     /// Reads the settings of all primaries.
     ///
     /// # Errors
-    /// [`LimiterError::Config`] when they reject the credentials, [`LimiterError::Unavailable`] when they cannot be
-    /// reached.
+    /// [`LimiterError::Config`] when they reject the credentials, [`LimiterError::Unavailable`]
+    /// when they cannot be reached.
     pub(super) async fn settings(&mut self) -> Result<Vec<Settings>, LimiterError> {
         match self {
             Self::Primary(primary) => primary.settings().await,

@@ -7,8 +7,9 @@ use crate::{Limit, LimiterError};
 
 /// Oldest supported version of Redis.
 const OLDEST: (u32, u32) = (6, 2);
-/// Time after the maximum lag within which a primary notices a missing replica. Redis checks once per second and counts whole
-/// seconds. With a maximum lag of 1 s, it accepted writes for up to 2.54 s in a test.
+/// Time after the maximum lag within which a primary notices a missing replica. Redis checks once
+/// per second and counts whole seconds. With a maximum lag of 1 s, it accepted writes for up to
+/// 2.54 s in a test.
 const FOUND_MISSING: Duration = Duration::from_secs(2);
 
 /// Settings that are read with `CONFIG GET`, one at a time, because Redis 6 accepts no more.
@@ -29,8 +30,8 @@ pub struct FailoverStatus {
     pub promise: Promise,
     /// Reasons why the promise is not [`Promise::Exact`]. Each names the setting to change.
     pub remarks: Vec<String>,
-    /// Whether Redis hides its settings, as managed services do. Emptying the buckets after a failover would not make the limits
-    /// exact there, so they keep their tokens.
+    /// Whether Redis hides its settings, as managed services do. Emptying the buckets after a
+    /// failover would not make the limits exact there, so they keep their tokens.
     pub is_managed: bool,
 }
 
@@ -216,7 +217,8 @@ impl Settings {
         false
     }
 
-    /// Whether no replica can continue from a snapshot. The script does not notice a promotion before such a replica has caught up.
+    /// Whether no replica can continue from a snapshot. The script does not notice a promotion
+    /// before such a replica has caught up.
     fn has_no_snapshot(&self, remarks: &mut Vec<String>) -> bool {
         if self.loads_snapshot {
             let remark = "a replica that restarts from a snapshot lacks acknowledged debits: \

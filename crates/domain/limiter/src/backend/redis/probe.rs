@@ -1,4 +1,5 @@
-//! Regularly reads the settings of Redis, because they can change, and tests whether it accepts checks.
+//! Regularly reads the settings of Redis, because they can change, and tests whether it accepts
+//! checks.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -54,7 +55,8 @@ impl Seen {
 
 /// Takes a token under each hash tag, and returns their epochs.
 ///
-/// A Redis that is out of memory or has a strict ACL still responds to `INFO`, and even runs a script that writes nothing.
+/// A Redis that is out of memory or has a strict ACL still responds to `INFO`, and even runs a
+/// script that writes nothing.
 pub(super) async fn take_tokens(
     config: &RedisConfig,
     queues: &[CallQueue],
@@ -114,7 +116,8 @@ impl Probe {
     /// Reads the settings and runs the script once.
     ///
     /// # Errors
-    /// [`LimiterError::Config`] when a server cannot be used, [`LimiterError::Unavailable`] when it is unreachable or rejects checks.
+    /// [`LimiterError::Config`] when a server cannot be used, [`LimiterError::Unavailable`] when it
+    /// is unreachable or rejects checks.
     pub(super) async fn inspect(&mut self) -> Result<(), LimiterError> {
         let read = self.read().await;
         self.redis.record(match &read {

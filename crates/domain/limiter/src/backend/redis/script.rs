@@ -64,7 +64,8 @@ pub(super) fn is_refused(error: &RedisError) -> bool {
     ) || matches!(error.code(), Some("NOAUTH" | "WRONGPASS"))
 }
 
-/// Whether the command is disabled or forbidden. A timeout or a busy server says nothing about that.
+/// Whether the command is disabled or forbidden. A timeout or a busy server says nothing about
+/// that.
 pub(super) fn is_disabled(error: &RedisError) -> bool {
     matches!(error.code(), Some("ERR" | "NOPERM"))
 }

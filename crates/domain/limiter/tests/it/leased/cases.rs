@@ -253,7 +253,8 @@ async fn all_threads_and_servers_together_get_no_more_than_the_burst() {
             for _ in 0..20_000 {
                 match try_check(&server, &limit, "k", 1).await {
                     Ok(decision) => admitted += u64::from(decision.allowed),
-                    // On a busy machine, a check can wait for another thread for more than its second. It must then take no token.
+                    // On a busy machine, a check can wait for another thread for more than its
+                    // second. It must then take no token.
                     Err(error) => assert_matches!(error, LimiterError::Unavailable(_)),
                 }
             }

@@ -1,4 +1,5 @@
-//! Servers that lease tokens, with clock drift and lost responses. The limit is checked over all time windows in exact arithmetic.
+//! Servers that lease tokens, with clock drift and lost responses. The limit is checked over all
+//! time windows in exact arithmetic.
 
 use std::num::NonZeroU16;
 use std::time::Duration;
@@ -245,7 +246,8 @@ impl World {
         }
     }
 
-    /// Finds a time window with more tokens than the limit allows: `sum × period > burst × period + tokens × time`.
+    /// Finds a time window with more tokens than the limit allows:
+    /// `sum × period > burst × period + tokens × time`.
     fn broken(&self) -> Option<String> {
         let rate = self.limit.rate();
         let period_us = rate.period().as_micros();

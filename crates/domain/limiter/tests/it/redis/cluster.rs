@@ -151,7 +151,8 @@ async fn slot(cluster: &RedisCluster, prefix: &str) -> u16 {
     slots.pop_first().expect("a slot")
 }
 
-/// A migration of the slot fails, because its target is killed. The second migration succeeds. Then the new primary is killed.
+/// A migration of the slot fails, because its target is killed. The second migration succeeds. Then
+/// the new primary is killed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Redis"]
 async fn moving_slots_and_primaries_grant_nothing_twice() {
@@ -239,7 +240,8 @@ async fn a_suspended_node_delays_only_its_own_buckets() {
     suspended.resume();
 }
 
-/// Concurrent calls on closed connections make the client reconnect and read the slots at the same time.
+/// Concurrent calls on closed connections make the client reconnect and read the slots at the same
+/// time.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Redis"]
 async fn calls_continue_after_the_nodes_have_closed_their_connections() {

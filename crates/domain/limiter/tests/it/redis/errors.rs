@@ -163,7 +163,8 @@ async fn occasional_checks_do_not_wait_for_a_redis_that_hangs() {
     let failed = futures_util::future::join_all((0..10).map(|_| check(&redis))).await;
     assert!(failed.iter().all(Result::is_err));
     let clock = Clock::system();
-    // Within this time the breaker permits several trials. A caller that waits for one gets a timeout instead.
+    // Within this time the breaker permits several trials. A caller that waits for one gets a
+    // timeout instead.
     let until = clock.monotonic() + Duration::from_secs(1);
     while clock.monotonic() < until {
         let error = check(&redis).await.expect_err("no response").to_string();

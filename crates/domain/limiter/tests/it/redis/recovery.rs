@@ -157,8 +157,9 @@ async fn no_call_fails_after_redis_has_closed_its_connections() {
     let limit = new_limit(&redis).await;
     let close = async || {
         server.command(&["CLIENT", "KILL", "TYPE", "normal"]).await;
-        // The client must notice the end of its connection. Commands run on another thread and may never let this runtime poll its
-        // sockets, so it gets a few turns for that and for the woken tasks.
+        // The client must notice the end of its connection. Commands run on another thread and may
+        // never let this runtime poll its sockets, so it gets a few turns for that and for the
+        // woken tasks.
         server.command(&["PING"]).await;
         for _ in 0..4 {
             tokio::task::yield_now().await;
@@ -194,7 +195,8 @@ async fn the_sentinels_tell_when_a_node_counts_as_lost() {
     assert_eq!(connect(fenced(&server)).await.detection_time().await, None);
 }
 
-/// Asserts that Redis still knows the debit of the bucket `spent`, and that an unused bucket is full.
+/// Asserts that Redis still knows the debit of the bucket `spent`, and that an unused bucket is
+/// full.
 async fn assert_kept(redis: &Redis, limit: &Limit) {
     assert_eq!(left(redis, limit, "spent").await, 0);
     assert_eq!(left(redis, limit, "unused").await, 1);
@@ -298,7 +300,8 @@ async fn a_managed_redis_keeps_its_buckets_in_a_failover_and_states_the_bound() 
     assert!(!allows(&redis, &limit, "spent").await);
 }
 
-/// Starts a backend while Redis is unreachable, and lets a check reach Redis before the settings are known.
+/// Starts a backend while Redis is unreachable, and lets a check reach Redis before the settings
+/// are known.
 async fn check_before_the_first_probe(server: &Server, limit: &Limit) {
     let proxy = Proxy::start(("127.0.0.1", server.port()));
     proxy.cut();

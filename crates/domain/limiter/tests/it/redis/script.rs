@@ -1,4 +1,5 @@
-//! Compares the script with the bucket in Rust: both give the same results at any time and for any limit.
+//! Compares the script with the bucket in Rust: both give the same results at any time and for any
+//! limit.
 
 use proptest::prelude::*;
 use proptest::test_runner::TestRunner;
@@ -11,7 +12,8 @@ use std::time::Duration;
 use crate::properties::{rates, step_us};
 
 const SCRIPT: &str = include_str!("../../../src/backend/redis/buckets.lua");
-/// Replaces the clock by arguments, and removes the expiry, which depends on the clock of the server.
+/// Replaces the clock by arguments, and removes the expiry, which depends on the clock of the
+/// server.
 const REPLACED: [(&str, &str); 3] = [
     ("redis.call('TIME')", "{ ARGV[#ARGV - 1], ARGV[#ARGV] }"),
     ("while at_word < #ARGV do", "while at_word < #ARGV - 2 do"),

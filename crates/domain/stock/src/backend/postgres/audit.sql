@@ -1,6 +1,8 @@
--- Returns the broken invariants of the ledger as (breach, subject, detail), from one snapshot. The location '' stands for backorders.
+-- Returns the broken invariants of the ledger as (breach, subject, detail), from one snapshot. The
+-- location '' stands for backorders.
 WITH part AS NOT MATERIALIZED (
-    -- A line stands for itself if it has no components. An order has the current SKU of its product.
+    -- A line stands for itself if it has no components. An order has the current SKU of its
+    -- product.
     SELECT r.id, r.state, r.created_at, part, coalesce(f.present_sku, part ->> 'sku') AS sku
     FROM stanchion_stock.reservations AS r
     CROSS JOIN jsonb_array_elements(r.lines) AS line
@@ -65,7 +67,8 @@ WITH part AS NOT MATERIALIZED (
     ) AS combined
     GROUP BY sku
 ), running AS (
-    -- The ledger does not say which locations were sellable at the time, so the totals have them all. The bound of a location is exact.
+    -- The ledger does not say which locations were sellable at the time, so the totals have them
+    -- all. The bound of a location is exact.
     SELECT sku, location, version, kind, reserved, confirmed,
         sum(on_hand - reserved) OVER at_location AS unreserved, sum(on_hand - confirmed) OVER at_location AS unconfirmed,
         sum(on_hand + backorder_limit - reserved) OVER in_total AS total_unreserved,
@@ -74,7 +77,8 @@ WITH part AS NOT MATERIALIZED (
     WINDOW at_location AS (PARTITION BY sku, location ORDER BY version ROWS UNBOUNDED PRECEDING),
         in_total AS (PARTITION BY sku ORDER BY version ROWS UNBOUNDED PRECEDING)
 ), horizon AS (
-    -- Some movements of a reservation from before this time may be part of opening balances, so it cannot be compared with them.
+    -- Some movements of a reservation from before this time may be part of opening balances, so it
+    -- cannot be compared with them.
     SELECT coalesce(max(moved_at), '-infinity') AS at FROM stanchion_stock.opening_balances
 ), due AS (
     -- What a reservation should have moved, and the negative of what it has moved.

@@ -19,8 +19,9 @@ struct LastDecision {
 impl Contention {
     /// Records a view whose locks were requested at `asked_at`, by the database's clock.
     ///
-    /// Locking is also slow if the rows are many or have to be read from disk. So the time counts only if one of them has changed since
-    /// our last decision, which shows that we have a competitor.
+    /// Locking is also slow if the rows are many or have to be read from disk. So the time counts
+    /// only if one of them has changed since our last decision, which shows that we have a
+    /// competitor.
     pub(super) fn record(&self, asked_at: Timestamp, view: &View) {
         let mut last = self.last();
         let has_competitor = view.rows.iter().any(|row| row.updated_at > last.at);

@@ -1,6 +1,8 @@
--- The `History` of each shelf, including the product's previous SKUs: one row for each `PastMovement`, or one without any.
+-- The `History` of each shelf, including the product's previous SKUs: one row for each
+-- `PastMovement`, or one without any.
 SELECT c.position, latest.stopped_at,
-    -- A count from before the SKU's epoch is about an earlier product, so the start of the epoch supersedes it.
+    -- A count from before the SKU's epoch is about an earlier product, so the start of the epoch
+    -- supersedes it.
     greatest(latest.counted_at, (SELECT at FROM stanchion_stock.stock_movements WHERE c.is_count AND sku = c.sku AND version = c.epoch))
         AS counted_at,
     past.*
@@ -35,7 +37,8 @@ LEFT JOIN LATERAL (
         -- A report needs movements only if no count has seen it, and a later one has stopped at 0.
         WHERE (c.is_count OR c.order_id IS NOT NULL OR (latest.stopped_at >= c.since AND (latest.counted_at >= c.since) IS NOT true))
             AND sku = n.sku AND version <= n.last_version
-            -- Movements have no index of their time, so the ledger is read backwards until it is old enough.
+            -- Movements have no index of their time, so the ledger is read backwards until it is
+            -- old enough.
             AND version > coalesce((
                 SELECT version FROM stanchion_stock.stock_movements
                 WHERE sku = n.sku AND version > n.epoch AND version <= n.last_version AND at < c.recorded_since

@@ -1,5 +1,5 @@
--- The outer query reads the clock after the rows are locked. It returns one row even if no SKU exists.
--- `$2` can shorten the lock timeout for the rest of the transaction.
+-- The outer query reads the clock after the rows are locked. It returns one row even if no SKU
+-- exists. `$2` can shorten the lock timeout for the rest of the transaction.
 WITH found AS (
     SELECT sku, on_hand, reserved, version, low_stock, updated_at, backorder_limit, shortage_version,
         default_stocked, bundle_count, elsewhere::text, components::text, has_own_low_stock, confirmed, has_backorder_limit,

@@ -1,5 +1,5 @@
--- Finds the SKUs whose rows are not free, each with the id of the transaction that holds the lock. A missing row has no id:
--- another transaction may be about to add it.
+-- Finds the SKUs whose rows are not free, each with the id of the transaction that holds the lock.
+-- A missing row has no id: another transaction may be about to add it.
 WITH free AS (
     SELECT sku FROM stanchion_stock.stock WHERE sku = ANY ($1::text[]) FOR NO KEY UPDATE SKIP LOCKED
 )

@@ -1,4 +1,5 @@
--- The ids of up to $2 reservations before $1. Their reference is one of $5 to $7, or contains $3 if they are among the last $4 of an index.
+-- The ids of up to $2 reservations before $1. Their reference is one of $5 to $7, or contains $3 if
+-- they are among the last $4 of an index.
 SELECT id FROM (
     (SELECT id, reference FROM stanchion_stock.reservations WHERE id < 'ffffffff-ffff-ffff-ffff-ffffffffffff' ORDER BY id DESC LIMIT $4)
     UNION ALL

@@ -1,4 +1,5 @@
-//! Reads of the stock that can share a pipeline with the statements of other crates. Only Stanchion's own modules use them.
+//! Reads of the stock that can share a pipeline with the statements of other crates. Only
+//! Stanchion's own modules use them.
 
 use stanchion_kernel::Uuid;
 use stanchion_store::idempotency::IdempotencyKey;
@@ -39,7 +40,8 @@ impl LevelsOf {
     }
 }
 
-/// The reads that precede a change: [`Stock::outcomes`](crate::Stock::outcomes), and the reservations to change. They take no locks.
+/// The reads that precede a change: [`Stock::outcomes`](crate::Stock::outcomes), and the
+/// reservations to change. They take no locks.
 #[derive(Debug)]
 pub struct Lookup<'a> {
     keys: &'a [IdempotencyKey],
@@ -71,8 +73,8 @@ impl<'a> Lookup<'a> {
         })
     }
 
-    /// Returns the outcome of each idempotency key, and the reservations that exist. If there is an outcome, it waits for the standby, so
-    /// the caller must not hold a connection.
+    /// Returns the outcome of each idempotency key, and the reservations that exist. If there is an
+    /// outcome, it waits for the standby, so the caller must not hold a connection.
     ///
     /// # Errors
     /// Errors of the database.

@@ -41,7 +41,8 @@ macro_rules! select_reservations {
     };
 }
 
-/// Selects a [`FoundReservation`] for each id. The outer query reads the clock after the reservations are locked.
+/// Selects a [`FoundReservation`] for each id. The outer query reads the clock after the
+/// reservations are locked.
 macro_rules! select_by_id {
     ($lock:literal) => {
         concat!(
@@ -116,7 +117,8 @@ pub(super) struct FoundReservation {
     pub(super) read_at: Timestamp,
 }
 
-/// Locks the rows of SKUs in order. Each result begins with the database's clock, and [`existing_rows`] reads the rest.
+/// Locks the rows of SKUs in order. Each result begins with the database's clock, and
+/// [`existing_rows`] reads the rest.
 pub(super) fn lock_rows(skus: &[String], timeout_ms: Option<String>) -> PgQuery {
     query(LOCK_ROWS).bind(skus).bind(timeout_ms)
 }
@@ -364,7 +366,8 @@ pub(super) fn requests(keys: &[&IdempotencyKey]) -> PgQuery<(IdempotencyKey, Sto
         .map(|row| request(&row))
 }
 
-/// Returns the outcomes of stored requests, which takes a round trip if one of them has made a reservation.
+/// Returns the outcomes of stored requests, which takes a round trip if one of them has made a
+/// reservation.
 pub(super) async fn outcomes(
     connection: &mut dyn Executor,
     found: Vec<(IdempotencyKey, Stored)>,
@@ -434,7 +437,8 @@ fn reservation(row: &PgRow) -> Result<Reservation, StoreError> {
     with_lines(row, serde_json::from_str(lines).map_err(corrupt)?)
 }
 
-/// Reads a reservation for a list. Unreadable lines are left out, so that one row does not hide the others.
+/// Reads a reservation for a list. Unreadable lines are left out, so that one row does not hide the
+/// others.
 fn listed(row: &PgRow) -> Result<Reservation, StoreError> {
     let lines: &str = row.try_get(3)?;
     with_lines(row, serde_json::from_str(lines).unwrap_or_default())

@@ -1,6 +1,8 @@
--- Reserves `$2` units of the SKU `$1`. PostgreSQL checks the condition again after a wait for the row lock, so the latest row decides.
--- A row that would become low, not counting its safety stock, is left to the strategy with locks, which announces the level. So is an
--- uncounted SKU, one with a choice of locations, and one that an earlier product had. A bundle has no units, so it fails the first condition.
+-- Reserves `$2` units of the SKU `$1`. PostgreSQL checks the condition again after a wait for the
+-- row lock, so the latest row decides. A row that would become low, not counting its safety stock,
+-- is left to the strategy with locks, which announces the level. So is an uncounted SKU, one with a
+-- choice of locations, and one that an earlier product had. A bundle has no units, so it fails the
+-- first condition.
 WITH taken AS (
     UPDATE stanchion_stock.stock
     SET reserved = reserved + $2, version = version + 1, updated_at = clock_timestamp()

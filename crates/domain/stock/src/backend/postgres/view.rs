@@ -1,8 +1,9 @@
 //! Reads everything that a decision needs, usually in one pipeline.
 //!
-//! Some values matter only for certain rows, such as the default threshold for a SKU without a row. Waiting for the rows would keep them
-//! locked for another round trip, so we ask for everything that the batch is likely to need. Only histories, replays and orders of
-//! renamed products take further pipelines.
+//! Some values matter only for certain rows, such as the default threshold for a SKU without a row.
+//! Waiting for the rows would keep them locked for another round trip, so we ask for everything
+//! that the batch is likely to need. Only histories, replays and orders of renamed products take
+//! further pipelines.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -40,8 +41,9 @@ impl ViewReader {
         }
     }
 
-    /// Reads the view of a batch behind the caller's statements in `pipeline`, and returns their responses too. The idempotency keys come
-    /// last, because the locks of the rows and reservations protect them.
+    /// Reads the view of a batch behind the caller's statements in `pipeline`, and returns their
+    /// responses too. The idempotency keys come last, because the locks of the rows and
+    /// reservations protect them.
     pub(super) async fn read(
         &self,
         executor: &mut dyn Executor,

@@ -1,7 +1,7 @@
 //! The statements that store a plan: one for each table that has rows to write.
 //!
-//! They travel with their `COMMIT`, so a count of changed rows would reach us too late. Instead, a statement fails if a row does not have
-//! the expected version, or if an idempotency key is taken.
+//! They travel with their `COMMIT`, so a count of changed rows would reach us too late. Instead, a
+//! statement fails if a row does not have the expected version, or if an idempotency key is taken.
 
 use stanchion_kernel::Timestamp;
 use stanchion_store::StoreError;
@@ -31,8 +31,9 @@ const LOCK_LOCATION: &str =
 /// A row with its expected version.
 type ChangedRow = (i64, StockRow);
 
-/// Returns the statements of a plan, in the order of their locks. The stock rows precede the movements, so that a concurrent writer causes
-/// a conflict and not a duplicate movement. `uncounted` is the statement that finds the uncounted ones among some SKUs.
+/// Returns the statements of a plan, in the order of their locks. The stock rows precede the
+/// movements, so that a concurrent writer causes a conflict and not a duplicate movement.
+/// `uncounted` is the statement that finds the uncounted ones among some SKUs.
 pub(super) fn pipeline(
     plan: &Plan,
     uncounted: Option<&str>,
@@ -82,7 +83,8 @@ pub(super) fn pipeline(
         statements.extend(note_postgres(&plan.changed_skus()));
     }
 
-    // A name also covers the unnamed statements before it, whose time would otherwise be charged to the feed.
+    // A name also covers the unnamed statements before it, whose time would otherwise be charged to
+    // the feed.
     let last = statements.pop().map(|last| last.named("stock_write"));
     let mut pipeline = Pipeline::new();
     for statement in statements.into_iter().chain(last) {

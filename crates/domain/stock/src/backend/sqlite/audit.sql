@@ -1,7 +1,9 @@
--- Returns the broken invariants of the ledger as (breach, subject, detail), from one snapshot. The location '' stands for backorders.
--- The tables are combined by sorting, because SQLite would compare each pair of rows in a FULL JOIN.
+-- Returns the broken invariants of the ledger as (breach, subject, detail), from one snapshot. The
+-- location '' stands for backorders. The tables are combined by sorting, because SQLite would
+-- compare each pair of rows in a FULL JOIN.
 WITH part AS NOT MATERIALIZED (
-    -- A line stands for itself if it has no components. An order has the current SKU of its product.
+    -- A line stands for itself if it has no components. An order has the current SKU of its
+    -- product.
     SELECT r.id, r.state, r.created_at_us, part.value, coalesce((
         SELECT present_sku FROM stanchion_stock_former_skus WHERE sku = part.value ->> '$.sku' AND epoch = coalesce(part.value ->> '$.epoch', 0)
     ), part.value ->> '$.sku') AS sku
@@ -60,7 +62,8 @@ WITH part AS NOT MATERIALIZED (
     )
     GROUP BY sku
 ), running AS (
-    -- The ledger does not say which locations were sellable at the time, so the totals have them all. The bound of a location is exact.
+    -- The ledger does not say which locations were sellable at the time, so the totals have them
+    -- all. The bound of a location is exact.
     SELECT sku, location, version, kind, reserved, confirmed,
         sum(on_hand - reserved) OVER at_location AS unreserved, sum(on_hand - confirmed) OVER at_location AS unconfirmed,
         sum(on_hand + backorder_limit - reserved) OVER in_total AS total_unreserved,
@@ -69,7 +72,8 @@ WITH part AS NOT MATERIALIZED (
     WINDOW at_location AS (PARTITION BY sku, location ORDER BY version ROWS UNBOUNDED PRECEDING),
         in_total AS (PARTITION BY sku ORDER BY version ROWS UNBOUNDED PRECEDING)
 ), horizon AS MATERIALIZED (
-    -- Some movements of a reservation from before this time may be part of opening balances, so it cannot be compared with them.
+    -- Some movements of a reservation from before this time may be part of opening balances, so it
+    -- cannot be compared with them.
     SELECT coalesce(max(moved_at_us), -1) AS at_us FROM stanchion_stock_opening_balances
 ), due AS (
     -- What a reservation should have moved, and the negative of what it has moved.

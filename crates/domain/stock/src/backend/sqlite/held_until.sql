@@ -1,5 +1,6 @@
--- Reads the index of held reservations backwards. The search is bounded, because other requests wait for its transaction. After 10,000
--- reservations it returns the time of the next one: no reservation with the SKU ends later.
+-- Reads the index of held reservations backwards. The search is bounded, because other requests
+-- wait for its transaction. After 10,000 reservations it returns the time of the next one: no
+-- reservation with the SKU ends later.
 SELECT coalesce(
     (
         SELECT held.expires_at_us

@@ -1,5 +1,6 @@
--- The `History` of the SKU ?1 with the epoch ?2 at the location ?3, including the product's previous SKUs: one row for each `PastMovement`,
--- or one without any. ?4 to ?7 describe its `Purpose`: `since`, `recorded_since`, `is_count` and `order`.
+-- The `History` of the SKU ?1 with the epoch ?2 at the location ?3, including the product's
+-- previous SKUs: one row for each `PastMovement`, or one without any. ?4 to ?7 describe its
+-- `Purpose`: `since`, `recorded_since`, `is_count` and `order`.
 WITH names AS NOT MATERIALIZED (
     SELECT ?1 AS sku, ?2 AS epoch, 9223372036854775807 AS last_version
     UNION ALL
@@ -11,7 +12,8 @@ WITH names AS NOT MATERIALIZED (
         FROM names CROSS JOIN stanchion_stock_last_counts USING (sku, epoch)
         WHERE location = ?3
         UNION ALL
-        -- A count from before the SKU's epoch is about an earlier product, so the start of the epoch supersedes it.
+        -- A count from before the SKU's epoch is about an earlier product, so the start of the
+        -- epoch supersedes it.
         SELECT at_us, NULL FROM stanchion_stock_stock_movements WHERE ?6 AND sku = ?1 AND version = ?2
     )
 ), past AS (
@@ -23,7 +25,8 @@ WITH names AS NOT MATERIALIZED (
     -- A report needs movements only if no count has seen it, and a later one has stopped at 0.
     WHERE (?6 OR ?7 IS NOT NULL OR (latest.stopped_at >= ?4 AND (latest.counted_at >= ?4) IS NOT true))
         AND version <= n.last_version
-        -- Movements have no index of their time, so the ledger is read backwards until it is old enough.
+        -- Movements have no index of their time, so the ledger is read backwards until it is old
+        -- enough.
         AND version > coalesce((
             SELECT version FROM stanchion_stock_stock_movements
             WHERE sku = n.sku AND version > n.epoch AND version <= n.last_version AND at_us < ?5

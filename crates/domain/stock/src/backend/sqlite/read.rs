@@ -376,7 +376,8 @@ fn read_reservation(row: &Row<'_>) -> Result<Reservation, StoreError> {
     with_lines(row, serde_json::from_str(lines).map_err(corrupt)?)
 }
 
-/// Reads a reservation for a list. Unreadable lines are left out, so that one row does not hide the others.
+/// Reads a reservation for a list. Unreadable lines are left out, so that one row does not hide the
+/// others.
 fn listed(row: &Row<'_>) -> Result<Reservation, StoreError> {
     let lines = row.get_ref(2)?.as_bytes().map_err(corrupt)?;
     with_lines(row, serde_json::from_slice(lines).unwrap_or_default())

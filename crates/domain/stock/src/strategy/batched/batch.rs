@@ -26,7 +26,8 @@ enum Next {
     Fail,
 }
 
-/// Decides the commands of a batch and replies to their callers. The parts of a split batch share one deadline.
+/// Decides the commands of a batch and replies to their callers. The parts of a split batch share
+/// one deadline.
 pub(super) async fn decide(engine: &Arc<Engine>, batch: Vec<Pending>) {
     let until = engine.until();
     let mut parts = vec![batch];
@@ -95,7 +96,8 @@ async fn decide_together(
 async fn next(engine: &Arc<Engine>, error: &StockError, batch: &Batch, until: Duration) -> Next {
     let is_single = batch.commands.len() == 1;
     match error {
-        // Another client has locked the whole table, so that the search for locked rows would also wait.
+        // Another client has locked the whole table, so that the search for locked rows would also
+        // wait.
         StockError::Store(StoreError::Busy(_)) if engine.clock.monotonic() >= until => {
             return Next::Fail;
         }
@@ -108,7 +110,8 @@ async fn next(engine: &Arc<Engine>, error: &StockError, batch: &Batch, until: Du
     match engine.find_locked(batch.skus()).await {
         Ok(true) => Next::Repeat,
         Ok(false) if is_single => {
-            // Another transaction uses the same idempotency key, or has released the row a moment ago.
+            // Another transaction uses the same idempotency key, or has released the row a moment
+            // ago.
             let lock = |sku| RowLock { sku, holder: None };
             engine.block_locked_rows(batch.skus().into_iter().map(lock).collect());
             Next::Repeat

@@ -189,7 +189,8 @@ fn command(step: &Step, asked: &mut Vec<(Uuid, Lines)>) -> Option<Command> {
     })
 }
 
-/// A reservation as its request would create it. It is stale if the reservation has got other SKUs since.
+/// A reservation as its request would create it. It is stale if the reservation has got other SKUs
+/// since.
 fn seen(id: Uuid, lines: &Lines) -> Reservation {
     let at = Timestamp::default();
     let seen = serde_json::json!({"id": id, "state": "held", "version": 1, "imported": false, "lines": lines, "created_at": at, "expires_at": at});
@@ -202,7 +203,8 @@ fn seen(id: Uuid, lines: &Lines) -> Reservation {
     seen
 }
 
-/// The units of a row at each place with a bound, with the backorder limit counted as on hand. The whole SKU has the place [`BACKORDER`].
+/// The units of a row at each place with a bound, with the backorder limit counted as on hand. The
+/// whole SKU has the place [`BACKORDER`].
 fn bounded(row: &StockRow) -> [(&str, Units); 3] {
     let total = Units {
         on_hand: row.on_hand + row.backorder_limit,
@@ -215,7 +217,8 @@ fn bounded(row: &StockRow) -> [(&str, Units); 3] {
     ]
 }
 
-/// Checks the guarantee for a step of a reservation: it promises and confirms only units that exist, and worsens no shortage.
+/// Checks the guarantee for a step of a reservation: it promises and confirms only units that
+/// exist, and worsens no shortage.
 fn assert_covered(before: &StockRow, after: &StockRow) {
     for ((place, old), (_, new)) in bounded(before).into_iter().zip(bounded(after)) {
         assert!(

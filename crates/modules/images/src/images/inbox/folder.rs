@@ -23,9 +23,11 @@ pub(super) fn last_import(images: &[StoredImage], key: &str) -> Option<Uuid> {
     file.map(|file| file.import)
 }
 
-/// Returns the variant's files that have the same bytes, unless `key` has them already. It is a copy of those, or has been renamed.
+/// Returns the variant's files that have the same bytes, unless `key` has them already. It is a
+/// copy of those, or has been renamed.
 ///
-/// The files of other variants do not count. A lifecycle rule may have deleted them, and those variants must keep the image.
+/// The files of other variants do not count. A lifecycle rule may have deleted them, and those
+/// variants must keep the image.
 pub(super) fn previous_names(
     images: &[StoredImage],
     key: &str,
@@ -52,7 +54,8 @@ pub(super) fn links(images: &[StoredImage]) -> BTreeSet<(Uuid, Uuid)> {
     links
 }
 
-/// Stops sorting the current images if a client has moved any of them. Later files are sorted among themselves.
+/// Stops sorting the current images if a client has moved any of them. Later files are sorted among
+/// themselves.
 pub(super) fn keep_chosen_order(images: &mut [StoredImage]) {
     let was_moved = |image: &StoredImage| {
         let sorted = image.inbox.sorted_position;
@@ -65,7 +68,8 @@ pub(super) fn keep_chosen_order(images: &mut [StoredImage]) {
     }
 }
 
-/// Takes a file with new bytes from its image. Returns the fate of that image, and the place that the file keeps.
+/// Takes a file with new bytes from its image. Returns the fate of that image, and the place that
+/// the file keeps.
 pub(super) fn overwrite(
     images: &mut [StoredImage],
     key: &str,
@@ -104,7 +108,8 @@ pub(super) fn overwrite(
 
 /// Lets the sorted images exchange their positions, so that all other images keep theirs.
 ///
-/// The file name counts before the directory. Each variant's first photo then stays ahead of a later one that it shares with others.
+/// The file name counts before the directory. Each variant's first photo then stays ahead of a
+/// later one that it shares with others.
 pub(super) fn sort(images: &mut [StoredImage]) {
     let mut sorted: Vec<_> = images
         .iter_mut()

@@ -1,6 +1,7 @@
 //! The order of file names in the inbox.
 
-/// Returns a value that sorts object keys as a file manager does: `2.jpg` before `10.jpg`, without regard to case.
+/// Returns a value that sorts object keys as a file manager does: `2.jpg` before `10.jpg`, without
+/// regard to case.
 ///
 /// The extension only breaks ties, so that `front.jpg` comes before `front-2.jpg`.
 pub(super) fn natural_order(key: &str) -> impl Ord + use<> {

@@ -1,7 +1,8 @@
 //! Decides when an image that its list no longer contains can be removed.
 //!
-//! Shops change the URLs of images far more often than the images: `?v=1` becomes `?v=2`, or all files move to another host. Until a
-//! new URL is downloaded, it is unknown whether it has the same bytes, other bytes or none at all.
+//! Shops change the URLs of images far more often than the images: `?v=1` becomes `?v=2`, or all
+//! files move to another host. Until a new URL is downloaded, it is unknown whether it has the same
+//! bytes, other bytes or none at all.
 
 use stanchion_catalog::{ImageList, ListedImage};
 use stanchion_kernel::Uuid;

@@ -60,7 +60,8 @@ fn limit_resources(request: &Request) -> io::Result<u64> {
     set_limit(Resource::Core, 0, 0)?;
     set_limit(Resource::Fsize, MAX_FILE_BYTES, MAX_FILE_BYTES)?;
     set_limit(Resource::Nofile, MAX_OPEN_FILES, MAX_OPEN_FILES)?;
-    // The soft limit ends the process with SIGXCPU, which the worker reports as a timeout. The hard limit sends SIGKILL.
+    // The soft limit ends the process with SIGXCPU, which the worker reports as a timeout. The hard
+    // limit sends SIGKILL.
     let cpu = request.cpu_seconds;
     set_limit(Resource::Cpu, cpu, cpu.saturating_add(CPU_GRACE_SECONDS))?;
     let used_bytes = address_space()?;
@@ -69,7 +70,8 @@ fn limit_resources(request: &Request) -> io::Result<u64> {
 }
 
 fn limit_memory(used_bytes: u64, image_bytes: u64) -> io::Result<()> {
-    // macOS reserves hundreds of gigabytes of address space for each process, and rejects a lower limit.
+    // macOS reserves hundreds of gigabytes of address space for each process, and rejects a lower
+    // limit.
     if !cfg!(target_os = "linux") {
         return Ok(());
     }
@@ -121,7 +123,8 @@ fn render(request: &Request, used_bytes: u64) -> Result<Vec<EncodedRendition>, M
     pipeline.render(&original, request.encoding)
 }
 
-/// Reads the original, or one byte more than the limit if it is too large. The probe then rejects it.
+/// Reads the original, or one byte more than the limit if it is too large. The probe then rejects
+/// it.
 fn read(pipeline: &Pipeline) -> io::Result<Vec<u8>> {
     let file = std::fs::File::open(ORIGINAL)?;
     let length = file.metadata()?.len();

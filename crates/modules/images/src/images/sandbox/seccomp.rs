@@ -1,7 +1,8 @@
 //! The system calls that a decoder may make.
 //!
-//! The filter lists the allowed calls, because the dangerous ones are too many to list: `open` is only one way to read a secret, beside
-//! `io_uring`, `ptrace` on the parent, and `mmap` on an inherited descriptor.
+//! The filter lists the allowed calls, because the dangerous ones are too many to list: `open` is
+//! only one way to read a secret, beside `io_uring`, `ptrace` on the parent, and `mmap` on an
+//! inherited descriptor.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -42,7 +43,8 @@ const ALLOWED: &[i64] = &[
     libc::SYS_getrandom,
 ];
 
-/// Restricts all threads of this process for good. The error is [`io::ErrorKind::Unsupported`] if this system allows no filter.
+/// Restricts all threads of this process for good. The error is [`io::ErrorKind::Unsupported`] if
+/// this system allows no filter.
 pub(super) fn confine() -> io::Result<()> {
     use seccompiler::Error::{Prctl, Seccomp};
 
@@ -55,7 +57,8 @@ pub(super) fn confine() -> io::Result<()> {
     })
 }
 
-/// Whether the kernel lacks seccomp or an outer filter forbids it. A shortage of memory must not turn the sandbox off.
+/// Whether the kernel lacks seccomp or an outer filter forbids it. A shortage of memory must not
+/// turn the sandbox off.
 fn is_refusal(error: &io::Error) -> bool {
     matches!(
         error.raw_os_error(),
@@ -81,7 +84,8 @@ fn filter() -> Result<BpfProgram, BackendError> {
         let rule = SeccompRule::new(vec![condition])?;
         rules.entry(call).or_default().push(rule);
     }
-    // "Not implemented" makes the C library fall back to an older call, such as `clone` for `clone3`, whose flags a filter cannot see.
+    // "Not implemented" makes the C library fall back to an older call, such as `clone` for
+    // `clone3`, whose flags a filter cannot see.
     let otherwise = SeccompAction::Errno(libc::ENOSYS as u32);
     let architecture = std::env::consts::ARCH.try_into()?;
     SeccompFilter::new(rules, otherwise, SeccompAction::Allow, architecture)?.try_into()

@@ -33,7 +33,8 @@ use sender::Sender;
 
 /// Maximum size of a form, in images of the maximum size.
 const FULL_IMAGES: u64 = 8;
-/// Maximum number of bytes that are read from a rejected body, so that the client sees the response.
+/// Maximum number of bytes that are read from a rejected body, so that the client sees the
+/// response.
 const DRAINED_BYTES: u64 = 4 << 20;
 
 /// Binary content of an image.
@@ -86,12 +87,16 @@ impl QueryParameters for UploadQuery {}
 
 /// Upload a product image
 ///
-/// Accepts JPEG, PNG, WebP and GIF, either as the request body or as the `file` parts of a form. The format is detected from the content;
-/// the file name and the declared media type are ignored. Renditions are created in the background, JPEG first. A form creates all its
-/// images or none. Uploading the same bytes again returns the existing image, and processes it again if it has failed.
+/// Accepts JPEG, PNG, WebP and GIF, either as the request body or as the `file` parts of a form.
+/// The format is detected from the content; the file name and the declared media type are ignored.
+/// Renditions are created in the background, JPEG first. A form creates all its images or none.
+/// Uploading the same bytes again returns the existing image, and processes it again if it has
+/// failed.
 ///
-/// With the media type `application/json` and the body `{"url": "https://…"}`, the server downloads the image before it responds.
-// `request_body` does not list JSON, because the clients of OpenAPI Generator would then declare every file as JSON.
+/// With the media type `application/json` and the body `{"url": "https://…"}`, the server downloads
+/// the image before it responds.
+// `request_body` does not list JSON, because the clients of OpenAPI Generator would then declare
+// every file as JSON.
 #[utoipa::path(post, path = "/v1/products/{product}/images", tag = "images",
     params(
         ("product" = String, Path, description = "Id or slug of the product"),
@@ -234,7 +239,8 @@ async fn receive(
 /// Returns the body as the content of an image.
 fn image(headers: &HeaderMap, body: &Drainable, max_bytes: u64) -> Result<FileBytes, Problem> {
     let (kind, _) = media_type(headers);
-    // Some clients do not know the type of the file and send a general one. Other types are a mistake of the client.
+    // Some clients do not know the type of the file and send a general one. Other types are a
+    // mistake of the client.
     if !(kind.starts_with("image/") || kind == "application/octet-stream" || kind.is_empty()) {
         return Err(Problem::new(ProblemKind::UNSUPPORTED_MEDIA_TYPE)
             .detail("send the image itself as `image/…`, a form as `multipart/form-data`, or a URL as `application/json`"));

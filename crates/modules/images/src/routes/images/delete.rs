@@ -12,8 +12,8 @@ use crate::problems::ImageNameProblems;
 
 /// Delete a product image
 ///
-/// It also leaves the `image_ids` of all variants. The URLs of its renditions may keep working for a while. For 30 days, you
-/// can restore it by undoing the action with `POST /v1/actions`.
+/// It also leaves the `image_ids` of all variants. The URLs of its renditions may keep working for
+/// a while. For 30 days, you can restore it by undoing the action with `POST /v1/actions`.
 #[utoipa::path(delete, path = "/v1/images/{id}", tag = "images",
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the image"), ActionKey),
     responses((status = 204, description = "Deleted"), ImageNameProblems))]

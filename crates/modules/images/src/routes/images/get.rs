@@ -14,8 +14,9 @@ use crate::problems::ImageNameProblems;
 
 /// Get a product image
 ///
-/// Callers without `catalog:write` see only the images of public products, and none that shows only disabled variants. `renditions` grows
-/// while the image is being processed: JPEG renditions come first, then WebP. A failed image has the reason in `failure`.
+/// Callers without `catalog:write` see only the images of public products, and none that shows only
+/// disabled variants. `renditions` grows while the image is being processed: JPEG renditions come
+/// first, then WebP. A failed image has the reason in `failure`.
 #[utoipa::path(get, path = "/v1/images/{id}", tag = "images",
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the image")),
     responses((status = 200, description = "The image", body = Image), ImageNameProblems))]

@@ -56,7 +56,8 @@ struct SalesReport {
 
 /// Report the sales of each day
 ///
-/// Sold means confirmed and not canceled, without the orders of an import. Reports can still change between releases.
+/// Sold means confirmed and not canceled, without the orders of an import. Reports can still change
+/// between releases.
 #[utoipa::path(get, path = "/v1/reports/sales", tag = "stock", params(SalesQuery),
     responses(
         (status = 200, description = "The report", content((SalesReport = "application/json"), (JsonLines = "text/csv"))),
@@ -185,8 +186,9 @@ struct UnsoldReport {
 
 /// Report what has not sold
 ///
-/// It leaves out variants that are younger than `days`, or that were sold out in that time. Bundles and untracked variants are listed while
-/// they are for sale. Callers without `catalog:write` get only variants that are for sale.
+/// It leaves out variants that are younger than `days`, or that were sold out in that time. Bundles
+/// and untracked variants are listed while they are for sale. Callers without `catalog:write` get
+/// only variants that are for sale.
 #[utoipa::path(get, path = "/v1/reports/unsold", tag = "stock", params(UnsoldQuery),
     responses((status = 200, description = "Page of results, or CSV",
         content((UnsoldReport = "application/json"), (JsonLines = "text/csv")))))]

@@ -37,8 +37,8 @@ pub(crate) async fn get_report_settings(
 
 /// Set the shop's time zone
 ///
-/// Earlier sales move to their new days in the background, unless the retention has deleted their orders. Until then, reports have
-/// `pending_orders`.
+/// Earlier sales move to their new days in the background, unless the retention has deleted their
+/// orders. Until then, reports have `pending_orders`.
 #[utoipa::path(put, path = "/v1/reports/settings", tag = "stock", request_body = ReportSettings,
     responses((status = 200, description = "The new settings", body = ReportSettings), PutStockSettingsProblems))]
 pub(crate) async fn put_report_settings(

@@ -52,7 +52,8 @@ struct StockValueReport {
 
 /// Report the stock's value at cost
 ///
-/// It also needs `catalog:write`, like every cost. Units at locations that are not sellable have no value here.
+/// It also needs `catalog:write`, like every cost. Units at locations that are not sellable have no
+/// value here.
 #[utoipa::path(get, path = "/v1/reports/stock-value", tag = "stock", params(StockValueQuery),
     responses((status = 200, description = "Page of results, or CSV",
         content((StockValueReport = "application/json"), (JsonLines = "text/csv")))))]
@@ -92,7 +93,8 @@ pub(crate) async fn get_stock_value_report(
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct ReorderQuery {
-    /// Number of days for which the stock should last, including the time until the delivery; default 30
+    /// Number of days for which the stock should last, including the time until the delivery;
+    /// default 30
     #[param(minimum = 1, maximum = 366)]
     days: Option<u32>,
     /// `json`, the default, or `csv` for all items in one file
@@ -119,8 +121,8 @@ struct ReorderReport {
 
 /// Report what to reorder
 ///
-/// It lists the tracked variants that are not archived, and whose stock will not last at their recent rate of sales. Callers without
-/// `catalog:write` get only variants that are for sale.
+/// It lists the tracked variants that are not archived, and whose stock will not last at their
+/// recent rate of sales. Callers without `catalog:write` get only variants that are for sale.
 #[utoipa::path(get, path = "/v1/reports/reorder", tag = "stock", params(ReorderQuery),
     responses((status = 200, description = "Page of results, or CSV",
         content((ReorderReport = "application/json"), (JsonLines = "text/csv")))))]

@@ -23,7 +23,8 @@ use crate::{Inventory, Sales};
 #[serde(deny_unknown_fields)]
 #[schema(as = ConfirmationInput)]
 pub(crate) struct ConfirmInput {
-    /// The paid lines, with at most the reserved quantity of each. The rest is released. Omit the field to confirm all lines.
+    /// The paid lines, with at most the reserved quantity of each. The rest is released. Omit the
+    /// field to confirm all lines.
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false, min_items = 1, max_items = 100)]
     lines: Option<Vec<Line>>,
@@ -31,9 +32,11 @@ pub(crate) struct ConfirmInput {
 
 /// Confirm a reservation
 ///
-/// Call this after the payment. The units no longer expire, and stay on hand until you fulfill the reservation. An expired cart is confirmed
-/// if its variants are still for sale and available. After a 409 `insufficient-stock`, nothing is sold. Repeating the request is safe, even
-/// after the order has shipped. With `If-Match`, nothing is sold if the cart has changed since you read it; its expiry is no such change.
+/// Call this after the payment. The units no longer expire, and stay on hand until you fulfill the
+/// reservation. An expired cart is confirmed if its variants are still for sale and available.
+/// After a 409 `insufficient-stock`, nothing is sold. Repeating the request is safe, even after the
+/// order has shipped. With `If-Match`, nothing is sold if the cart has changed since you read it;
+/// its expiry is no such change.
 #[utoipa::path(post, path = "/v1/reservations/{id}/confirm", tag = "stock", request_body = Option<ConfirmInput>,
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the reservation"),

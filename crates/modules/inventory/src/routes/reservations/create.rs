@@ -28,8 +28,9 @@ pub(crate) struct ReservationInput {
     /// The units, with at most one line for each SKU.
     #[schema(min_items = 1, max_items = 100)]
     lines: Vec<Line>,
-    /// Codes of the locations from which units may be reserved, in order; by default all of them by priority. A location that has the
-    /// whole cart is preferred. A reservation with this list cannot backorder.
+    /// Codes of the locations from which units may be reserved, in order; by default all of them by
+    /// priority. A location that has the whole cart is preferred. A reservation with this list
+    /// cannot backorder.
     #[serde(default)]
     #[schema(min_items = 1, max_items = 32)]
     locations: Option<Vec<String>>,
@@ -37,19 +38,22 @@ pub(crate) struct ReservationInput {
     #[serde(default)]
     #[schema(minimum = 1, maximum = 604_800, example = 900)]
     ttl_seconds: Option<u64>,
-    /// A name by which the reservation can be found, such as the id of a cart or an order. It need not be unique.
+    /// A name by which the reservation can be found, such as the id of a cart or an order. It need
+    /// not be unique.
     #[serde(default)]
     #[schema(min_length = 1, max_length = 200, example = "cart-7")]
     reference: Option<String>,
-    /// Whether the cart may take the safety stock. Set it for a sale that has already happened, such as at a till or on a marketplace.
+    /// Whether the cart may take the safety stock. Set it for a sale that has already happened,
+    /// such as at a till or on a marketplace.
     #[serde(default)]
     use_safety_stock: bool,
 }
 
 /// Create a reservation
 ///
-/// Reserves all lines or none. The units stay reserved until the reservation is confirmed or released, or expires at `expires_at`. With an
-/// `Idempotency-Key`, a retry returns the original status code, even if that was a refusal, and the reservation's current state.
+/// Reserves all lines or none. The units stay reserved until the reservation is confirmed or
+/// released, or expires at `expires_at`. With an `Idempotency-Key`, a retry returns the original
+/// status code, even if that was a refusal, and the reservation's current state.
 #[utoipa::path(post, path = "/v1/reservations", tag = "stock", request_body = ReservationInput,
     params(IdempotencyKey),
     responses(

@@ -25,9 +25,10 @@ pub(crate) struct ExpireInput {}
 
 /// Give up a cart
 ///
-/// Lets a held cart expire now, so that its units go back on sale. A payment can still confirm it while they are available. In any other
-/// state, the reservation is returned unchanged, so this never cancels an order, and repeating it is safe. With `If-Match`, a held cart
-/// expires only if it has not changed since you read it.
+/// Lets a held cart expire now, so that its units go back on sale. A payment can still confirm it
+/// while they are available. In any other state, the reservation is returned unchanged, so this
+/// never cancels an order, and repeating it is safe. With `If-Match`, a held cart expires only if
+/// it has not changed since you read it.
 #[utoipa::path(post, path = "/v1/reservations/{id}/expire", tag = "stock", request_body = Option<ExpireInput>,
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the reservation"),

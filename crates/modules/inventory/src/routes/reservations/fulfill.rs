@@ -28,13 +28,15 @@ pub(crate) struct FulfillInput {
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false, min_items = 1, max_items = 100)]
     lines: Option<Vec<Line>>,
-    /// Code of the location that ships them. By default, units leave from where they are allocated. Backordered units, and those of `lines`
-    /// that are missing from their shelf, leave from the first locations that have free units.
+    /// Code of the location that ships them. By default, units leave from where they are allocated.
+    /// Backordered units, and those of `lines` that are missing from their shelf, leave from the
+    /// first locations that have free units.
     #[serde(default)]
     #[schema(example = "berlin")]
     location: Option<String>,
-    /// Time at which the parcel left; by default now. It must not be in the future. A location that was counted at or after this
-    /// time keeps its `on_hand`, because the count has already seen the change.
+    /// Time at which the parcel left; by default now. It must not be in the future. A location that
+    /// was counted at or after this time keeps its `on_hand`, because the count has already seen
+    /// the change.
     #[serde(default)]
     #[schema(value_type = Option<String>, format = DateTime)]
     occurred_at: Option<Timestamp>,
@@ -42,9 +44,11 @@ pub(crate) struct FulfillInput {
 
 /// Fulfill a reservation
 ///
-/// Records a shipment, which lowers `on_hand` and `confirmed` together. The reservation stays `confirmed` until all its units have shipped. A
-/// held or expired cart is confirmed as a whole in the same step, so a till needs only this call. If a line of the body cannot ship, or
-/// nothing can, the response is 409 `insufficient-stock` and nothing changes. Each shipment needs an `Idempotency-Key` of its own.
+/// Records a shipment, which lowers `on_hand` and `confirmed` together. The reservation stays
+/// `confirmed` until all its units have shipped. A held or expired cart is confirmed as a whole in
+/// the same step, so a till needs only this call. If a line of the body cannot ship, or nothing
+/// can, the response is 409 `insufficient-stock` and nothing changes. Each shipment needs an
+/// `Idempotency-Key` of its own.
 #[utoipa::path(post, path = "/v1/reservations/{id}/fulfill", tag = "stock", request_body = Option<FulfillInput>,
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the reservation"),

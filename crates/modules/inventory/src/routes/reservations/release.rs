@@ -25,9 +25,11 @@ pub(crate) struct ReleaseInput {}
 
 /// Release a reservation
 ///
-/// Ends a cart for good, or cancels the unshipped units of an order. It cannot be confirmed afterwards, so use this for a refund, and
-/// `/expire` for an abandoned checkout. Repeating the request is safe. A fulfilled reservation returns 409. With `If-Match`, nothing is
-/// released if the reservation has changed since you read it, so the `ETag` of a cart cannot cancel the order that it has become.
+/// Ends a cart for good, or cancels the unshipped units of an order. It cannot be confirmed
+/// afterwards, so use this for a refund, and `/expire` for an abandoned checkout. Repeating the
+/// request is safe. A fulfilled reservation returns 409. With `If-Match`, nothing is released if
+/// the reservation has changed since you read it, so the `ETag` of a cart cannot cancel the order
+/// that it has become.
 #[utoipa::path(post, path = "/v1/reservations/{id}/release", tag = "stock", request_body = Option<ReleaseInput>,
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the reservation"),

@@ -33,8 +33,9 @@ pub(crate) struct ReturnInput {
     /// `false` if the units go to no location, for example because they are thrown away.
     #[serde(default)]
     restock: Option<bool>,
-    /// Time at which the units came back; by default now. It must not be in the future. A location that was counted at or after this
-    /// time keeps its `on_hand`, because the count has already seen the change.
+    /// Time at which the units came back; by default now. It must not be in the future. A location
+    /// that was counted at or after this time keeps its `on_hand`, because the count has already
+    /// seen the change.
     #[serde(default)]
     #[schema(value_type = Option<String>, format = DateTime)]
     occurred_at: Option<Timestamp>,
@@ -42,8 +43,8 @@ pub(crate) struct ReturnInput {
 
 /// Record a return
 ///
-/// A line cannot have more units than were shipped and have not come back yet. With an `Idempotency-Key`, a retry returns the first response
-/// and changes nothing.
+/// A line cannot have more units than were shipped and have not come back yet. With an
+/// `Idempotency-Key`, a retry returns the first response and changes nothing.
 #[utoipa::path(post, path = "/v1/reservations/{id}/returns", tag = "stock", request_body = ReturnInput,
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the reservation"),

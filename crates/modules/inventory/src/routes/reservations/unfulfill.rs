@@ -31,9 +31,10 @@ pub(crate) struct UnfulfillInput {
 
 /// Take back a shipment
 ///
-/// Corrects shipments that never happened, the latest first. Their units are confirmed again, so none becomes available. They return to
-/// `on_hand` too, unless a count has found them in the meantime, in which case the SKU may be short. A released order returns 409. Each
-/// correction needs an `Idempotency-Key` of its own.
+/// Corrects shipments that never happened, the latest first. Their units are confirmed again, so
+/// none becomes available. They return to `on_hand` too, unless a count has found them in the
+/// meantime, in which case the SKU may be short. A released order returns 409. Each correction
+/// needs an `Idempotency-Key` of its own.
 #[utoipa::path(post, path = "/v1/reservations/{id}/unfulfill", tag = "stock", request_body = Option<UnfulfillInput>,
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the reservation"),

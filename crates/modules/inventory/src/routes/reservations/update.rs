@@ -31,8 +31,9 @@ pub(crate) struct ReservationPatch {
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false, min_items = 1, max_items = 100)]
     lines: Option<Vec<Line>>,
-    /// Codes of the locations that the reservation may use, in order. Its unshipped units elsewhere, and its backorders, move there. With
-    /// `null`, it may use all locations, and no unit moves. A cart's backorders get only units that no confirmed backorder needs.
+    /// Codes of the locations that the reservation may use, in order. Its unshipped units
+    /// elsewhere, and its backorders, move there. With `null`, it may use all locations, and no
+    /// unit moves. A cart's backorders get only units that no confirmed backorder needs.
     #[serde(default, deserialize_with = "not_null")]
     #[expect(
         clippy::option_option,
@@ -40,20 +41,24 @@ pub(crate) struct ReservationPatch {
     )]
     #[schema(value_type = Option<Vec<String>>, min_items = 1, max_items = 32)]
     locations: Option<Option<Vec<String>>>,
-    /// New lifetime of a held reservation, starting now. A reservation expires no later than 7 days after it was created.
+    /// New lifetime of a held reservation, starting now. A reservation expires no later than 7 days
+    /// after it was created.
     #[serde(default)]
     #[schema(minimum = 1, maximum = 604_800, example = 900)]
     ttl_seconds: Option<u64>,
-    /// Whether the units that this request adds may come from the safety stock. The reservation does not remember it.
+    /// Whether the units that this request adds may come from the safety stock. The reservation
+    /// does not remember it.
     #[serde(default)]
     use_safety_stock: bool,
 }
 
 /// Update a reservation
 ///
-/// Changes a cart, or reduces or moves an order. It reserves or releases only the difference from the current lines. After a 409, the reservation is unchanged. With an `Idempotency-Key`, a
-/// retry returns the original status code and the reservation's current state. With `If-Match`, the reservation is changed only if its
-/// `ETag` matches, and retrying a successful request succeeds even without an idempotency key.
+/// Changes a cart, or reduces or moves an order. It reserves or releases only the difference from
+/// the current lines. After a 409, the reservation is unchanged. With an `Idempotency-Key`, a retry
+/// returns the original status code and the reservation's current state. With `If-Match`, the
+/// reservation is changed only if its `ETag` matches, and retrying a successful request succeeds
+/// even without an idempotency key.
 #[utoipa::path(patch, path = "/v1/reservations/{id}", tag = "stock",
     request_body(content((ReservationPatch = "application/merge-patch+json"), (ReservationPatch = "application/json")),
         description = "Fields to change"),

@@ -39,8 +39,9 @@ pub(crate) struct AdjustmentInput {
     #[serde(default)]
     #[schema(min_length = 1, max_length = 200, example = "delivery 4711")]
     reason: Option<String>,
-    /// Time at which the units arrived or left; by default now. It must not be in the future. A location that was counted at or after this
-    /// time keeps its `on_hand`, because the count has already seen the change.
+    /// Time at which the units arrived or left; by default now. It must not be in the future. A
+    /// location that was counted at or after this time keeps its `on_hand`, because the count has
+    /// already seen the change.
     #[serde(default)]
     #[schema(value_type = Option<String>, format = DateTime)]
     occurred_at: Option<Timestamp>,
@@ -48,8 +49,9 @@ pub(crate) struct AdjustmentInput {
 
 /// Adjust a SKU's stock level
 ///
-/// Adds received units, or writes off lost ones. A write-off succeeds even if the units are promised, and ends at 0. With `If-Match`, the stock
-/// is changed only if its `ETag` matches. With an `Idempotency-Key`, a retry returns the first response and changes nothing.
+/// Adds received units, or writes off lost ones. A write-off succeeds even if the units are
+/// promised, and ends at 0. With `If-Match`, the stock is changed only if its `ETag` matches. With
+/// an `Idempotency-Key`, a retry returns the first response and changes nothing.
 #[utoipa::path(post, path = "/v1/stock/{sku}/adjustments", tag = "stock", request_body = AdjustmentInput,
     params(
         ("sku" = String, Path, description = "The SKU", min_length = 1, max_length = 64),

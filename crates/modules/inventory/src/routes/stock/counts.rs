@@ -29,7 +29,8 @@ use crate::problems::CountProblems;
 use crate::{Inventory, Sales};
 use first_attempt::FirstAttempt;
 
-/// Number of lines of the response that wait for a slow client. Each can quote a whole line of the request.
+/// Number of lines of the response that wait for a slow client. Each can quote a whole line of the
+/// request.
 const WAITING: usize = 4;
 
 #[derive(Deserialize)]
@@ -81,7 +82,8 @@ pub(crate) enum CountReason {
     UnknownSku,
     /// No location has the code.
     UnknownLocation,
-    /// The line has no `location`, although the SKU has had units at another sellable location than `default`.
+    /// The line has no `location`, although the SKU has had units at another sellable location than
+    /// `default`.
     AmbiguousLocation,
     /// The SKU is a bundle, which has no stock of its own.
     Bundle,
@@ -123,14 +125,17 @@ pub(crate) struct CountSummary {
 
 /// Set the stock levels of many SKUs
 ///
-/// The body has one JSON object per line, with the `sku`, the counted units `on_hand` including those that are sold and not shipped, and
-/// optionally the `location`, the time `counted_at` and the `expected` previous value. Units that have arrived or left since `counted_at` are
-/// applied on top. A count is accepted even if more units are promised. Lines are applied in their order. The response is a stream: read it
-/// while sending the request. It has one line for each rejected line and each warning, and ends with a line that contains the `summary`.
+/// The body has one JSON object per line, with the `sku`, the counted units `on_hand` including
+/// those that are sold and not shipped, and optionally the `location`, the time `counted_at` and
+/// the `expected` previous value. Units that have arrived or left since `counted_at` are applied on
+/// top. A count is accepted even if more units are promised. Lines are applied in their order. The
+/// response is a stream: read it while sending the request. It has one line for each rejected line
+/// and each warning, and ends with a line that contains the `summary`.
 ///
-/// With an `Idempotency-Key`, lines without `counted_at` have the time of the first attempt. A retry therefore undoes nothing: it applies the
-/// lines that are still missing, and reports the others as `superseded`. The response then begins only after the first 256 KiB of the body,
-/// which must be the same in a retry.
+/// With an `Idempotency-Key`, lines without `counted_at` have the time of the first attempt. A
+/// retry therefore undoes nothing: it applies the lines that are still missing, and reports the
+/// others as `superseded`. The response then begins only after the first 256 KiB of the body, which
+/// must be the same in a retry.
 #[utoipa::path(post, path = "/v1/stock-counts", tag = "stock", params(IdempotencyKey),
     request_body(
         content((JsonLines = "application/x-ndjson"), (JsonLines = "application/octet-stream")),
@@ -192,7 +197,8 @@ struct Counting {
 }
 
 impl Counting {
-    /// Returns a problem that occurred before any result, so that it can set the status. A later one is sent in the last line.
+    /// Returns a problem that occurred before any result, so that it can set the status. A later
+    /// one is sent in the last line.
     async fn run(mut self, input: Lines<impl AsyncRead + Unpin>) -> Option<Problem> {
         let error = self.apply_all(input).await.err();
         let summary = self.summary;

@@ -40,7 +40,8 @@ pub(crate) struct StockPage {
 pub(crate) struct StockListQuery {
     /// Only SKUs with this availability
     state: Option<Availability>,
-    /// Only variants whose product has this status. A disabled variant of an active product counts as `draft`
+    /// Only variants whose product has this status. A disabled variant of an active product counts
+    /// as `draft`
     status: Option<Status>,
     /// Whether to list only SKUs with a `shortage`, at any of their locations
     #[serde(default)]
@@ -51,13 +52,13 @@ pub(crate) struct StockListQuery {
     /// A whole SKU, or a barcode with or without leading zeros
     #[param(max_length = 200)]
     code: Option<String>,
-    /// Up to `limit` whole SKUs, instead of any other filter or order. The page has what `GET /v1/stock/{sku}` returns for each of them
-    /// that belongs to a variant
+    /// Up to `limit` whole SKUs, instead of any other filter or order. The page has what
+    /// `GET /v1/stock/{sku}` returns for each of them that belongs to a variant
     #[serde(default)]
     #[param(max_items = 100)]
     sku: Vec<String>,
-    /// Only SKUs that this location carries. `state`, `sort` and `availability` then refer to its units, without
-    /// backorders. At a location that is not sellable, all SKUs are sold out.
+    /// Only SKUs that this location carries. `state`, `sort` and `availability` then refer to its
+    /// units, without backorders. At a location that is not sellable, all SKUs are sold out.
     location: Option<String>,
     /// Order; default `sku`
     #[serde(default)]
@@ -87,9 +88,10 @@ impl StockListQuery {
 
 /// List stock levels
 ///
-/// A variant that has never received stock is sold out, and one that does not track its stock is always in stock. Callers without
-/// `catalog:write` find only variants that are for sale, unless they name them with `sku`. If you sort by units, a SKU whose stock changes
-/// between two pages can be skipped or repeated.
+/// A variant that has never received stock is sold out, and one that does not track its stock is
+/// always in stock. Callers without `catalog:write` find only variants that are for sale, unless
+/// they name them with `sku`. If you sort by units, a SKU whose stock changes between two pages can
+/// be skipped or repeated.
 #[utoipa::path(get, path = "/v1/stock", tag = "stock",
     params(StockListQuery),
     responses((status = 200, description = "Page of results", body = StockPage)))]
@@ -199,7 +201,8 @@ pub(crate) async fn unmatched_location(
     }))
 }
 
-/// Stands in for a SKU that is not UTF-8, and so cannot be looked up. Any other missing variant has just been deleted.
+/// Stands in for a SKU that is not UTF-8, and so cannot be looked up. Any other missing variant has
+/// just been deleted.
 fn damaged(sku: String) -> Option<StockView> {
     let is_damaged = sku.contains(char::REPLACEMENT_CHARACTER);
     is_damaged.then(|| {

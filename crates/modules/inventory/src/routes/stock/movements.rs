@@ -17,10 +17,12 @@ use crate::routes::extract::Sku;
 pub(crate) struct MovementPage {
     /// Movements, newest first.
     items: Vec<LedgerEntry>,
-    /// Totals by location of the older movements that `stock.retention_days` has removed; only on the last page.
+    /// Totals by location of the older movements that `stock.retention_days` has removed; only on
+    /// the last page.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     opening_balances: Vec<OpeningBalance>,
-    /// The SKUs that the variant had before it was renamed or restored, the latest first; only on the last page.
+    /// The SKUs that the variant had before it was renamed or restored, the latest first; only on
+    /// the last page.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     former_skus: Vec<FormerSku>,
     /// Value of `cursor` for the next page; `null` on the last page.
@@ -32,7 +34,8 @@ pub(crate) struct MovementPage {
 struct FormerSku {
     /// The SKU.
     sku: String,
-    /// Value of `cursor` for the movements of that SKU, which skips those of any variant that has taken it since.
+    /// Value of `cursor` for the movements of that SKU, which skips those of any variant that has
+    /// taken it since.
     cursor: String,
 }
 
@@ -52,7 +55,8 @@ impl QueryParameters for MovementsQuery {}
 
 /// List a SKU's stock movements
 ///
-/// The movements and the opening balances add up to the stock level. They remain after the variant is deleted, and an unknown SKU has none.
+/// The movements and the opening balances add up to the stock level. They remain after the variant
+/// is deleted, and an unknown SKU has none.
 #[utoipa::path(get, path = "/v1/stock/{sku}/movements", tag = "stock",
     params(
         ("sku" = String, Path, description = "The SKU", min_length = 1, max_length = 64),

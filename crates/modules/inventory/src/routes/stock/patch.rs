@@ -24,8 +24,8 @@ use crate::routes::extract::Sku;
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct StockPatch {
-    /// Stock is reported as low when this many units or fewer are available. With 0, only sold-out stock is reported. With `null`, the SKU
-    /// follows `/v1/stock-settings` again.
+    /// Stock is reported as low when this many units or fewer are available. With 0, only sold-out
+    /// stock is reported. With `null`, the SKU follows `/v1/stock-settings` again.
     #[serde(default, deserialize_with = "not_null")]
     #[expect(
         clippy::option_option,
@@ -38,7 +38,8 @@ pub(crate) struct StockPatch {
         example = 5
     )]
     low_stock: Option<Option<i64>>,
-    /// Number of units that may be promised beyond the stock; 0 allows no backorders. So does `null`, but an import may then allow them.
+    /// Number of units that may be promised beyond the stock; 0 allows no backorders. So does
+    /// `null`, but an import may then allow them.
     #[serde(default, deserialize_with = "not_null")]
     #[expect(
         clippy::option_option,
@@ -46,11 +47,13 @@ pub(crate) struct StockPatch {
     )]
     #[schema(value_type = Option<i64>, minimum = 0, maximum = 1_000_000_000, example = 20)]
     backorder_limit: Option<Option<i64>>,
-    /// Whether `backorder_limit` is a one-time allotment, which falls as units arrive. Otherwise each delivery makes room for new backorders.
+    /// Whether `backorder_limit` is a one-time allotment, which falls as units arrive. Otherwise
+    /// each delivery makes room for new backorders.
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false)]
     preorder: Option<bool>,
-    /// When you expect the next delivery. Until then, shoppers see it while the SKU is on backorder. `null` removes it.
+    /// When you expect the next delivery. Until then, shoppers see it while the SKU is on
+    /// backorder. `null` removes it.
     #[serde(default, deserialize_with = "not_null")]
     #[expect(
         clippy::option_option,
@@ -58,8 +61,8 @@ pub(crate) struct StockPatch {
     )]
     #[schema(value_type = Option<String>, format = DateTime)]
     restock_expected_at: Option<Option<Timestamp>>,
-    /// Number of available units that new carts cannot take. It does not apply while `backorder_limit` is above 0. With `null`, the SKU
-    /// follows `/v1/stock-settings` again.
+    /// Number of available units that new carts cannot take. It does not apply while
+    /// `backorder_limit` is above 0. With `null`, the SKU follows `/v1/stock-settings` again.
     #[serde(default, deserialize_with = "not_null")]
     #[expect(
         clippy::option_option,
@@ -71,8 +74,8 @@ pub(crate) struct StockPatch {
 
 /// Update a SKU's stock settings
 ///
-/// You can set these before the SKU has received any units. Lowering the backorder limit always succeeds. Confirmed backorders stay, and the
-/// SKU is short if they exceed the new limit.
+/// You can set these before the SKU has received any units. Lowering the backorder limit always
+/// succeeds. Confirmed backorders stay, and the SKU is short if they exceed the new limit.
 #[utoipa::path(patch, path = "/v1/stock/{sku}", tag = "stock",
     request_body(content((StockPatch = "application/merge-patch+json"), (StockPatch = "application/json")),
         description = "Fields to change"),

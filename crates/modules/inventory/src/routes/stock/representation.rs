@@ -27,7 +27,8 @@ const CHUNK: usize = 50;
 pub(crate) struct StockView {
     /// The SKU.
     sku: String,
-    /// The product; only in responses to `GET`. Callers without `catalog:write` get it only if the variant is for sale.
+    /// The product; only in responses to `GET`. Callers without `catalog:write` get it only if the
+    /// variant is for sale.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     product: Option<ProductLink>,
@@ -51,10 +52,12 @@ pub(crate) struct StockView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     availability: Option<Availability>,
-    /// The variant's `track_stock`; only in responses to `GET`. If it is `false`, the variant is available regardless of its units.
+    /// The variant's `track_stock`; only in responses to `GET`. If it is `false`, the variant is
+    /// available regardless of its units.
     #[serde(skip_serializing_if = "Option::is_none")]
     track_stock: Option<bool>,
-    /// Units on the shelves of all sellable locations, including those that are promised and not shipped.
+    /// Units on the shelves of all sellable locations, including those that are promised and not
+    /// shipped.
     on_hand: i64,
     /// Units that are promised to carts.
     held: i64,
@@ -62,11 +65,12 @@ pub(crate) struct StockView {
     confirmed: i64,
     /// The sum of `held` and `confirmed`.
     reserved: i64,
-    /// `on_hand` minus `reserved`; negative if more is promised than there is. For a bundle, the number of bundles that can be made from
-    /// the available units of its tracked components.
+    /// `on_hand` minus `reserved`; negative if more is promised than there is. For a bundle, the
+    /// number of bundles that can be made from the available units of its tracked components.
     available: i64,
-    /// The quantity to offer on another sales channel: the most that a new cart could hold, with backorders and without the safety stock. It
-    /// is 0 if the variant is not for sale, and otherwise `null` if its stock is not tracked. Only in responses to `GET`.
+    /// The quantity to offer on another sales channel: the most that a new cart could hold, with
+    /// backorders and without the safety stock. It is 0 if the variant is not for sale, and
+    /// otherwise `null` if its stock is not tracked. Only in responses to `GET`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[expect(
         clippy::option_option,
@@ -76,7 +80,8 @@ pub(crate) struct StockView {
     offerable: Option<Option<i64>>,
     /// The part of `reserved` that has no location yet. These units get one when they ship.
     backordered: i64,
-    /// Units that are missing: promised at a location beyond its stock, or in total beyond the stock and the backorder limit.
+    /// Units that are missing: promised at a location beyond its stock, or in total beyond the
+    /// stock and the backorder limit.
     shortage: i64,
     /// Units at locations that are not sellable. They are in none of the other totals.
     unsellable: i64,
@@ -89,21 +94,25 @@ pub(crate) struct StockView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime, nullable = false)]
     restock_expected_at: Option<Timestamp>,
-    /// Number of available units that new carts cannot take, unless the SKU takes backorders; omitted until the SKU or the shop has one.
+    /// Number of available units that new carts cannot take, unless the SKU takes backorders;
+    /// omitted until the SKU or the shop has one.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     safety_stock: Option<i64>,
-    /// Whether `safety_stock` was set for this SKU; omitted while the SKU follows `/v1/stock-settings`.
+    /// Whether `safety_stock` was set for this SKU; omitted while the SKU follows
+    /// `/v1/stock-settings`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     has_own_safety_stock: bool,
-    /// The locations at which units are on hand or promised: `default` first, then the other sellable ones by code, and then the rest.
+    /// The locations at which units are on hand or promised: `default` first, then the other
+    /// sellable ones by code, and then the rest.
     locations: Vec<LocationLevel>,
     /// The contents of a bundle, which has no units of its own.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     components: Vec<Line>,
     /// Number of movements of this SKU.
     version: i64,
-    /// Stock is reported as low when this many units or fewer are available. With 0, only sold-out stock is reported.
+    /// Stock is reported as low when this many units or fewer are available. With 0, only sold-out
+    /// stock is reported.
     low_stock: i64,
     /// Whether `low_stock` was set for this SKU. Otherwise it follows `/v1/stock-settings`.
     has_own_low_stock: bool,
@@ -133,7 +142,8 @@ struct LocationLevel {
 }
 
 impl StockView {
-    /// Reads the stock levels of variants, in the order of `skus`; `None` for a SKU without a variant.
+    /// Reads the stock levels of variants, in the order of `skus`; `None` for a SKU without a
+    /// variant.
     pub(super) async fn read(
         inventory: &Inventory,
         caller: &Caller,

@@ -19,7 +19,8 @@ pub(crate) struct StockSettings {
     /// The low-stock threshold of SKUs that have none of their own. It is 0 at first.
     #[schema(minimum = 0, maximum = 1_000_000_000_000_i64, example = 5)]
     low_stock: i64,
-    /// The safety stock of SKUs that have none of their own. Responses omit it while it is 0, and a request without it keeps it.
+    /// The safety stock of SKUs that have none of their own. Responses omit it while it is 0, and a
+    /// request without it keeps it.
     #[serde(
         default,
         deserialize_with = "not_null",
@@ -35,8 +36,8 @@ pub(crate) struct StockSettings {
     /// Whether some SKUs may still have the previous values. It is ignored in requests.
     #[serde(default)]
     applying: bool,
-    /// Address of an order's page in the shop's own system, with `{reference}` or `{id}` in place of its reservation's; omitted unless
-    /// `stock.order_url` is set. It is ignored in requests.
+    /// Address of an order's page in the shop's own system, with `{reference}` or `{id}` in place
+    /// of its reservation's; omitted unless `stock.order_url` is set. It is ignored in requests.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(
         nullable = false,
@@ -68,8 +69,9 @@ pub(crate) async fn get_stock_settings(
 
 /// Set the default low-stock threshold and safety stock
 ///
-/// Each value applies to all new and existing SKUs that have none of their own. If applying it takes more than a second, the response
-/// has `applying` set, and the servers continue in the background. An event is sent for each SKU whose availability changes.
+/// Each value applies to all new and existing SKUs that have none of their own. If applying it
+/// takes more than a second, the response has `applying` set, and the servers continue in the
+/// background. An event is sent for each SKU whose availability changes.
 #[utoipa::path(put, path = "/v1/stock-settings", tag = "stock", request_body = StockSettings,
     responses((status = 200, description = "The new settings", body = StockSettings), PutStockSettingsProblems))]
 pub(crate) async fn put_stock_settings(

@@ -37,8 +37,9 @@ pub(crate) struct TransferInput {
     #[serde(default)]
     #[schema(min_length = 1, max_length = 200, example = "shipment 17")]
     reason: Option<String>,
-    /// Time at which the units moved; by default now. It must not be in the future. A location that was counted at or after this
-    /// time keeps its `on_hand`, because the count has already seen the change.
+    /// Time at which the units moved; by default now. It must not be in the future. A location that
+    /// was counted at or after this time keeps its `on_hand`, because the count has already seen
+    /// the change.
     #[serde(default)]
     #[schema(value_type = Option<String>, format = DateTime)]
     occurred_at: Option<Timestamp>,
@@ -46,8 +47,9 @@ pub(crate) struct TransferInput {
 
 /// Transfer units to another location
 ///
-/// Reservations keep their locations, so moving promised units leaves the first location short. Both movements are stored together or not at all. With an
-/// `Idempotency-Key`, a retry returns the first response and changes nothing.
+/// Reservations keep their locations, so moving promised units leaves the first location short.
+/// Both movements are stored together or not at all. With an `Idempotency-Key`, a retry returns the
+/// first response and changes nothing.
 #[utoipa::path(post, path = "/v1/stock/{sku}/transfers", tag = "stock", request_body = TransferInput,
     params(
         ("sku" = String, Path, description = "The SKU", min_length = 1, max_length = 64),

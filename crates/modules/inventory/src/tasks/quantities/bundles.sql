@@ -1,4 +1,5 @@
--- The bundles that contain one of the SKUs in the JSON array $1. It reads all bundles, and skips those with unreadable components.
+-- The bundles that contain one of the SKUs in the JSON array $1. It reads all bundles, and skips
+-- those with unreadable components.
 SELECT DISTINCT b.sku
 FROM stanchion_stock.stock AS b, jsonb_path_query(b.components, '$[*].sku') AS part --? postgres
 WHERE b.components IS NOT NULL AND part #>> '{}' IN (SELECT json_array_elements_text($1::text::json)) --? postgres

@@ -14,8 +14,9 @@ use crate::problems::{CancelProblems, JobProblem, to_problem};
 
 /// Cancel a job
 ///
-/// A waiting job is cancelled immediately. For a running job, `cancel_requested` is set and the worker is told in the response to its next
-/// heartbeat. Repeating the request is safe. With `jobs:enqueue`, you can cancel only jobs that were enqueued with the same credentials.
+/// A waiting job is cancelled immediately. For a running job, `cancel_requested` is set and the
+/// worker is told in the response to its next heartbeat. Repeating the request is safe. With
+/// `jobs:enqueue`, you can cancel only jobs that were enqueued with the same credentials.
 #[utoipa::path(post, path = "/v1/jobs/{id}/cancel", tag = "jobs",
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the job")),
     responses((status = 200, description = "The job", body = JobView), CancelProblems))]

@@ -88,7 +88,8 @@ pub(crate) struct RetryJobsInput {
 #[serde(deny_unknown_fields)]
 #[schema(as = JobFilter)]
 pub(crate) struct FilterInput {
-    /// State of the job. The default is `dead`, except that a cancellation takes all unfinished jobs.
+    /// State of the job. The default is `dead`, except that a cancellation takes all unfinished
+    /// jobs.
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false, value_type = Option<JobState>)]
     state: Option<stanchion_jobs::State>,
@@ -120,7 +121,8 @@ pub(crate) struct FilterInput {
 pub(crate) struct StepView {
     /// Whether the request was a dry run.
     dry_run: bool,
-    /// Jobs that this batch changes, oldest first. The list can be empty even if more batches follow.
+    /// Jobs that this batch changes, oldest first. The list can be empty even if more batches
+    /// follow.
     #[schema(value_type = Vec<stanchion_kernel::Uuid>)]
     jobs: Vec<JobId>,
     /// Selected jobs that stay as they are.
@@ -157,11 +159,12 @@ pub(crate) enum SkippedReason {
 
 /// Retry several jobs
 ///
-/// Requeues dead letters, and lets waiting jobs run now. A filter selects dead letters by default; set its `state` to `waiting` to select
-/// jobs that are waiting for a retry. Repeat the request with `next_cursor` until it is `null`.
+/// Requeues dead letters, and lets waiting jobs run now. A filter selects dead letters by default;
+/// set its `state` to `waiting` to select jobs that are waiting for a retry. Repeat the request
+/// with `next_cursor` until it is `null`.
 ///
-/// The jobs in the response are retried one after another at the requested rate. If this server stops before it has finished, the
-/// remaining jobs stay as they are.
+/// The jobs in the response are retried one after another at the requested rate. If this server
+/// stops before it has finished, the remaining jobs stay as they are.
 #[utoipa::path(post, path = "/v1/jobs/retry", tag = "jobs", request_body = RetryJobsInput,
     responses((status = 202, description = "Jobs that will be retried", body = StepView), ContentProblems))]
 pub(crate) async fn retry_jobs(
@@ -196,8 +199,8 @@ pub(crate) async fn retry_jobs(
 
 /// Cancel several jobs
 ///
-/// Cancels unfinished jobs in the same way as `POST /v1/jobs/{id}/cancel`. A filter must name a `queue`. Repeat the request with
-/// `next_cursor` until it is `null`.
+/// Cancels unfinished jobs in the same way as `POST /v1/jobs/{id}/cancel`. A filter must name a
+/// `queue`. Repeat the request with `next_cursor` until it is `null`.
 #[utoipa::path(post, path = "/v1/jobs/cancel", tag = "jobs", request_body = SelectionInput,
     responses((status = 200, description = "Jobs that are cancelled, or whose workers will be told to stop", body = StepView),
         ContentProblems))]
@@ -219,8 +222,8 @@ pub(crate) async fn cancel_jobs(
 
 /// Discard several dead letters
 ///
-/// Discards dead letters in the same way as `POST /v1/jobs/{id}/discard`; the filter `{}` selects all of them. Repeat the request with
-/// `next_cursor` until it is `null`.
+/// Discards dead letters in the same way as `POST /v1/jobs/{id}/discard`; the filter `{}` selects
+/// all of them. Repeat the request with `next_cursor` until it is `null`.
 #[utoipa::path(post, path = "/v1/jobs/discard", tag = "jobs", request_body = SelectionInput,
     responses((status = 200, description = "Discarded jobs", body = StepView), ContentProblems))]
 pub(crate) async fn discard_jobs(

@@ -64,8 +64,8 @@ impl CompletedJob {
 
 /// Complete a job
 ///
-/// Requires the job's lease. Repeating the request is safe. 409 `lease-lost` means that the lease has expired or the job has ended in
-/// another way; nothing was changed.
+/// Requires the job's lease. Repeating the request is safe. 409 `lease-lost` means that the lease
+/// has expired or the job has ended in another way; nothing was changed.
 #[utoipa::path(post, path = "/v1/jobs/{id}/complete", tag = "jobs", request_body = CompleteInput,
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the job")),
     responses((status = 200, description = "Completed", body = CompletedJob), HeldProblems))]

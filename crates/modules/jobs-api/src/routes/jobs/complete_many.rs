@@ -78,8 +78,8 @@ pub(crate) enum ResultView {
 
 /// Complete several jobs
 ///
-/// Each job has its own result. A job with an expired lease or an invalid item does not affect the others. Repeating the request is
-/// safe.
+/// Each job has its own result. A job with an expired lease or an invalid item does not affect the
+/// others. Repeating the request is safe.
 #[utoipa::path(post, path = "/v1/jobs/complete", tag = "jobs", request_body = CompletionsInput,
     responses((status = 200, description = "Results", body = ResultsView), ContentProblems))]
 pub(crate) async fn complete_jobs(

@@ -14,8 +14,9 @@ use crate::problems::{DiscardProblems, JobProblem, to_problem};
 
 /// Discard a dead letter
 ///
-/// The job becomes `cancelled` and keeps its reason, so it no longer counts as a dead letter and cannot be retried. A unique key with
-/// the scope `remembered` still prevents duplicates. Repeating the request is safe.
+/// The job becomes `cancelled` and keeps its reason, so it no longer counts as a dead letter and
+/// cannot be retried. A unique key with the scope `remembered` still prevents duplicates. Repeating
+/// the request is safe.
 #[utoipa::path(post, path = "/v1/jobs/{id}/discard", tag = "jobs",
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the job")),
     responses((status = 200, description = "The job", body = JobView), DiscardProblems))]

@@ -45,11 +45,12 @@ impl From<Enqueued> for EnqueuedView {
 
 /// Enqueue a job
 ///
-/// An acknowledged job is never lost: it ends as completed, dead or cancelled. The trace of this request continues in the
-/// worker. With an `Idempotency-Key`, a retry returns the first response and does not enqueue a second job.
+/// An acknowledged job is never lost: it ends as completed, dead or cancelled. The trace of this
+/// request continues in the worker. With an `Idempotency-Key`, a retry returns the first response
+/// and does not enqueue a second job.
 ///
-/// The kind `image.import` belongs in the queue `images` and also needs the scope `catalog:write`. Internal kinds, such as
-/// `message.invalid`, get 403.
+/// The kind `image.import` belongs in the queue `images` and also needs the scope `catalog:write`.
+/// Internal kinds, such as `message.invalid`, get 403.
 #[utoipa::path(post, path = "/v1/jobs", tag = "jobs", request_body = JobInput,
     params(IdempotencyKey),
     responses(
@@ -96,7 +97,8 @@ async fn enqueue_once(
     .await
 }
 
-/// Enqueues a job without a unique key. Its response is known beforehand, so both travel with the commit.
+/// Enqueues a job without a unique key. Its response is known beforehand, so both travel with the
+/// commit.
 ///
 /// Returns `None` and stores nothing if another request may have the idempotency key.
 async fn enqueue_unless_retry(
@@ -125,7 +127,8 @@ async fn enqueue_unless_retry(
     }
 }
 
-/// Admits jobs that were enqueued in the transaction of an idempotency key, so that they need not wait for the next regular sweep.
+/// Admits jobs that were enqueued in the transaction of an idempotency key, so that they need not
+/// wait for the next regular sweep.
 pub(super) async fn sweep(api: &JobsApi) {
     // SQLite has admitted them already.
     if let Backend::Postgres(_) = api.host.store.backend()
@@ -141,7 +144,8 @@ pub(super) async fn enqueue(
     mut tx: Option<&mut Tx>,
     jobs: Vec<NewJob>,
 ) -> Result<Vec<Enqueued>, Problem> {
-    // An application's transaction can hold a unique key for long, and waiting for it takes a connection from other requests.
+    // An application's transaction can hold a unique key for long, and waiting for it takes a
+    // connection from other requests.
     if let Some(tx) = &mut tx
         && jobs.iter().any(|job| job.unique.is_some())
     {

@@ -58,8 +58,9 @@ pub(crate) enum ResultView {
 
 /// Enqueue several jobs
 ///
-/// Valid jobs are enqueued in one transaction, and an invalid job does not affect the others. If the status is not 200, no job was
-/// enqueued. With an `Idempotency-Key`, a retry returns the first response and enqueues nothing.
+/// Valid jobs are enqueued in one transaction, and an invalid job does not affect the others. If
+/// the status is not 200, no job was enqueued. With an `Idempotency-Key`, a retry returns the first
+/// response and enqueues nothing.
 #[utoipa::path(post, path = "/v1/jobs/bulk", tag = "jobs", request_body = JobsInput,
     params(IdempotencyKey),
     responses((status = 200, description = "Results", body = ResultsView), EnqueueProblems))]

@@ -35,7 +35,8 @@ pub(crate) struct FailInput {
     /// Error message. It is truncated after 2,000 characters.
     #[serde(default)]
     message: String,
-    /// Delay before the next attempt, for the reasons `error` and `snoozed`. The default for `error` is the job's backoff.
+    /// Delay before the next attempt, for the reasons `error` and `snoozed`. The default for
+    /// `error` is the job's backoff.
     #[serde(default)]
     #[schema(minimum = 0, maximum = 2_592_000)]
     retry_after_seconds: Option<u64>,
@@ -62,7 +63,8 @@ pub(crate) enum FailureReason {
     Crash,
     /// Postponed by `retry_after_seconds`. Does not count as a failure.
     Snoozed,
-    /// Returned, because the worker stops or the job is to be cancelled. Does not count as a failure.
+    /// Returned, because the worker stops or the job is to be cancelled. Does not count as a
+    /// failure.
     GivenBack,
     /// Unsupported kind. The job is parked until a worker supports it. Does not count as a failure.
     UnknownKind,
@@ -90,8 +92,9 @@ pub(crate) struct Failed {
 
 /// Report a failed attempt
 ///
-/// Requires the job's lease. The retry policy and the reason decide whether the job is retried; the response contains the decision. 409
-/// `lease-lost` means that the lease has expired or the job has ended; nothing was changed.
+/// Requires the job's lease. The retry policy and the reason decide whether the job is retried; the
+/// response contains the decision. 409 `lease-lost` means that the lease has expired or the job has
+/// ended; nothing was changed.
 #[utoipa::path(post, path = "/v1/jobs/{id}/fail", tag = "jobs", request_body = FailInput,
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the job")),
     responses((status = 200, description = "Next state of the job", body = Failed), HeldProblems))]

@@ -13,8 +13,9 @@ use crate::problems::JobProblems;
 
 /// Get a job
 ///
-/// With `jobs:enqueue`, you can read only jobs that were enqueued with the same credentials; with `jobs:admin`, you can read all jobs.
-/// Finished jobs and their results are kept for the configured retention time.
+/// With `jobs:enqueue`, you can read only jobs that were enqueued with the same credentials; with
+/// `jobs:admin`, you can read all jobs. Finished jobs and their results are kept for the configured
+/// retention time.
 #[utoipa::path(get, path = "/v1/jobs/{id}", tag = "jobs",
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the job")),
     responses((status = 200, description = "The job", body = JobView), JobProblems))]

@@ -33,8 +33,9 @@ pub(crate) struct HeartbeatInput {
     /// Progress of the job.
     #[serde(default)]
     progress: Option<ProgressInput>,
-    /// Extends the lease for up to an hour beyond the timeout, so that the job keeps its concurrency key while its handler is still
-    /// running. Report the timeout with `fail` when the handler has ended. Send this only if the claimed job has `can_keep_key`.
+    /// Extends the lease for up to an hour beyond the timeout, so that the job keeps its
+    /// concurrency key while its handler is still running. Report the timeout with `fail` when the
+    /// handler has ended. Send this only if the claimed job has `can_keep_key`.
     #[serde(default)]
     keep_key: bool,
 }
@@ -55,14 +56,16 @@ pub(crate) struct ProgressInput {
 #[derive(Serialize, ToSchema)]
 #[schema(as = HeartbeatResult)]
 pub(crate) struct HeartbeatView {
-    /// Whether the job is to be cancelled. If so, stop it and send `fail` with the reason `given_back`.
+    /// Whether the job is to be cancelled. If so, stop it and send `fail` with the reason
+    /// `given_back`.
     cancel_requested: bool,
 }
 
 /// Extend a job's lease
 ///
-/// Requires the job's lease. Send a heartbeat well before the lease expires. A heartbeat after the attempt's timeout ends the attempt as a
-/// timeout and gets 409 `lease-lost`, unless it keeps the job's concurrency key with `keep_key`.
+/// Requires the job's lease. Send a heartbeat well before the lease expires. A heartbeat after the
+/// attempt's timeout ends the attempt as a timeout and gets 409 `lease-lost`, unless it keeps the
+/// job's concurrency key with `keep_key`.
 #[utoipa::path(post, path = "/v1/jobs/{id}/heartbeat", tag = "jobs", request_body = HeartbeatInput,
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the job")),
     responses((status = 200, description = "The lease is extended", body = HeartbeatView), HeldProblems))]

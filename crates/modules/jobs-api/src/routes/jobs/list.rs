@@ -23,7 +23,8 @@ const CHUNK: u32 = 25;
 /// Page of jobs.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct JobPage {
-    /// Jobs, the newest first. A page can have fewer jobs than `limit`, or none, even if more pages follow.
+    /// Jobs, the newest first. A page can have fewer jobs than `limit`, or none, even if more pages
+    /// follow.
     items: Vec<JobView>,
     /// `cursor` for the next page; `null` on the last page.
     next_cursor: Option<Uuid>,
@@ -70,7 +71,8 @@ impl QueryParameters for JobsQuery {
 
 /// List jobs
 ///
-/// Sorted by creation time, newest first. Finished jobs are included. A page ends early after about 1 MB.
+/// Sorted by creation time, newest first. Finished jobs are included. A page ends early after about
+/// 1 MB.
 #[utoipa::path(get, path = "/v1/jobs", tag = "jobs",
     params(JobsQuery),
     responses((status = 200, description = "Page of results", body = JobPage)))]

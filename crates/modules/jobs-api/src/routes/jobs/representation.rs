@@ -61,17 +61,20 @@ pub(crate) struct JobView {
     /// Result that the worker returned with the completion; otherwise `null`.
     #[schema(value_type = serde_json::Value)]
     result: Option<Box<RawValue>>,
-    /// Credentials that enqueued the job or created its schedule, such as `key:ID`, or `role:NAME` for the SQL function; `null` for
-    /// other jobs.
+    /// Credentials that enqueued the job or created its schedule, such as `key:ID`, or `role:NAME`
+    /// for the SQL function; `null` for other jobs.
     producer: Option<String>,
-    /// Hash of the job's input, which is the unit of quarantine. Only jobs that process the same content, such as an image, share it.
+    /// Hash of the job's input, which is the unit of quarantine. Only jobs that process the same
+    /// content, such as an image, share it.
     #[schema(pattern = "^[0-9a-f]{64}$")]
     input: String,
     policy: PolicyView,
     concurrency: Option<ConcurrencyView>,
-    /// Whether the job is due, but waits for a slot of its concurrency key. Its `state` is `waiting`.
+    /// Whether the job is due, but waits for a slot of its concurrency key. Its `state` is
+    /// `waiting`.
     blocked: bool,
-    /// The oldest job that has such a slot; `null` unless this job is blocked, and for a moment before it is admitted.
+    /// The oldest job that has such a slot; `null` unless this job is blocked, and for a moment
+    /// before it is admitted.
     #[schema(value_type = Option<stanchion_kernel::Uuid>)]
     blocked_by: Option<JobId>,
     /// Number of the last attempt; 0 before the first.
@@ -102,7 +105,8 @@ pub(crate) struct JobView {
     leased_until: Option<Timestamp>,
     #[schema(value_type = Option<String>, format = DateTime)]
     finished_at: Option<Timestamp>,
-    /// Reason why the job became a dead letter or was cancelled. A discarded dead letter keeps its reason.
+    /// Reason why the job became a dead letter or was cancelled. A discarded dead letter keeps its
+    /// reason.
     #[schema(value_type = Option<JobReason>)]
     reason: Option<Reason>,
     /// `reason`, or otherwise the reason of the last unsuccessful attempt.

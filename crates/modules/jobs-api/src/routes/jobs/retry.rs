@@ -27,9 +27,9 @@ pub(crate) struct RetryInput {
 
 /// Run a job now
 ///
-/// A job that is scheduled or waiting for a retry becomes due now. A dead letter is requeued: it keeps its id, attempt count and trace, and
-/// its failures and quarantine are cleared. A job that was quarantined runs alone, with no other jobs on its worker. Only dead letters
-/// accept `edit`.
+/// A job that is scheduled or waiting for a retry becomes due now. A dead letter is requeued: it
+/// keeps its id, attempt count and trace, and its failures and quarantine are cleared. A job that
+/// was quarantined runs alone, with no other jobs on its worker. Only dead letters accept `edit`.
 #[utoipa::path(post, path = "/v1/jobs/{id}/retry", tag = "jobs", request_body = Option<RetryInput>,
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the job")),
     responses((status = 200, description = "The job", body = JobView), RetryProblems))]

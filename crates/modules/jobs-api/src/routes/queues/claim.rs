@@ -27,8 +27,9 @@ const LONGEST_LEASE_SECONDS: u64 = 3600;
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ClaimInput {
-    /// Name of the worker process, shown in the job. Give each process its own name and use it for all of that process's claims: the server
-    /// counts leases by name to find jobs that crash workers. Names are private to your credentials.
+    /// Name of the worker process, shown in the job. Give each process its own name and use it for
+    /// all of that process's claims: the server counts leases by name to find jobs that crash
+    /// workers. Names are private to your credentials.
     #[schema(
         min_length = 1,
         max_length = 128,
@@ -40,7 +41,8 @@ pub(crate) struct ClaimInput {
     #[serde(default)]
     #[schema(minimum = 1, maximum = 100)]
     max: Option<u32>,
-    /// Maximum time to wait for a job; default 0. The response can be empty even before this time is over.
+    /// Maximum time to wait for a job; default 0. The response can be empty even before this time
+    /// is over.
     #[serde(default)]
     #[schema(minimum = 0, maximum = 20)]
     wait_seconds: Option<u64>,
@@ -48,8 +50,8 @@ pub(crate) struct ClaimInput {
     #[serde(default)]
     #[schema(minimum = 1, maximum = 3600)]
     lease_seconds: Option<u64>,
-    /// Kinds of jobs that the worker supports. Parked jobs of these kinds become available again. Without this list, parked
-    /// jobs of all kinds are offered again once a minute.
+    /// Kinds of jobs that the worker supports. Parked jobs of these kinds become available again.
+    /// Without this list, parked jobs of all kinds are offered again once a minute.
     #[serde(default)]
     #[schema(max_items = 100)]
     kinds: Vec<String>,
@@ -66,7 +68,8 @@ pub(crate) struct Claims {
 #[derive(Serialize, ToSchema)]
 #[schema(as = ClaimedJob)]
 pub(crate) struct ClaimedView {
-    /// Id of the job. It is the same for all attempts, so it can be used as an idempotency key for other services.
+    /// Id of the job. It is the same for all attempts, so it can be used as an idempotency key for
+    /// other services.
     #[schema(value_type = stanchion_kernel::Uuid)]
     id: JobId,
     /// Number of the attempt. Requests for this job require `attempt` and `lease`.
@@ -87,9 +90,11 @@ pub(crate) struct ClaimedView {
     failures: u32,
     /// Maximum number of failed attempts.
     max_attempts: u16,
-    /// Maximum duration of the attempt. A later heartbeat ends the attempt as a timeout, unless it keeps a concurrency key.
+    /// Maximum duration of the attempt. A later heartbeat ends the attempt as a timeout, unless it
+    /// keeps a concurrency key.
     timeout_seconds: f64,
-    /// `true` if the job has a concurrency key, which heartbeats can keep beyond the timeout with `keep_key`. Otherwise it is absent.
+    /// `true` if the job has a concurrency key, which heartbeats can keep beyond the timeout with
+    /// `keep_key`. Otherwise it is absent.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     can_keep_key: bool,
     /// Duration of the lease. Send a heartbeat well before it expires.
@@ -107,9 +112,10 @@ pub(crate) struct ClaimedView {
 
 /// Claim jobs
 ///
-/// Waits until a job is available or the wait time is over. Each priority gets its share of the returned jobs. Every job comes with a
-/// lease: extend it with heartbeats, and finish the job with `complete` or `fail`. These requests require the job's `attempt` and `lease`.
-/// Claiming from the server's own queues, `images`, `renditions` and `stanchion.events`, returns 403.
+/// Waits until a job is available or the wait time is over. Each priority gets its share of the
+/// returned jobs. Every job comes with a lease: extend it with heartbeats, and finish the job with
+/// `complete` or `fail`. These requests require the job's `attempt` and `lease`. Claiming from the
+/// server's own queues, `images`, `renditions` and `stanchion.events`, returns 403.
 #[utoipa::path(post, path = "/v1/queues/{queue}/claim", tag = "jobs", request_body = ClaimInput,
     params(("queue" = String, Path, description = "Name of the queue", pattern = "^[a-z][a-z0-9._-]{0,63}$")),
     responses((status = 200, description = "Claimed jobs; empty if none was available", body = Claims), ClaimProblems))]

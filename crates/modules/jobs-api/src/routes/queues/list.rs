@@ -28,11 +28,13 @@ pub(crate) struct QueueList {
     backlog: u64,
     /// Number of jobs that are running.
     in_flight: u64,
-    /// Number of workers that the load requires, with the given `drain_seconds` and `slots`. It is not rounded. It is 0 if no job
-    /// has arrived, waited or run for 30 seconds. Parked jobs count as one running job. Blocked jobs count as far as their
-    /// concurrency keys let them run, and a queue with a rate needs no more workers than the rate keeps busy.
+    /// Number of workers that the load requires, with the given `drain_seconds` and `slots`. It is
+    /// not rounded. It is 0 if no job has arrived, waited or run for 30 seconds. Parked jobs count
+    /// as one running job. Blocked jobs count as far as their concurrency keys let them run, and a
+    /// queue with a rate needs no more workers than the rate keeps busy.
     workers_wanted: f64,
-    /// Queues with waiting, blocked, running, parked, dead or recently completed jobs, one item for each queue and priority.
+    /// Queues with waiting, blocked, running, parked, dead or recently completed jobs, one item for
+    /// each queue and priority.
     items: Vec<QueueView>,
     /// Queues that have a rate, with or without jobs.
     rates: Vec<RatedQueue>,
@@ -60,13 +62,16 @@ pub(crate) struct QueueView {
     in_flight: u64,
     /// Number of jobs without a worker that supports their kind, counted up to 10,000.
     parked: u64,
-    /// Number of jobs that are due but wait for a slot of their concurrency key, counted up to 10,000. They are not part of `backlog`.
+    /// Number of jobs that are due but wait for a slot of their concurrency key, counted up to
+    /// 10,000. They are not part of `backlog`.
     blocked: u64,
     /// Time since the oldest of them became due. It also grows while a long wait list is moving.
     oldest_blocked_age_seconds: f64,
-    /// Longest time for which one job has kept its slot while another waited for it. It stays short while a long wait list is moving.
+    /// Longest time for which one job has kept its slot while another waited for it. It stays short
+    /// while a long wait list is moving.
     blocking_seconds: f64,
-    /// Number of completed jobs that `wait_seconds` and `run_seconds` are calculated from, at most 1,000.
+    /// Number of completed jobs that `wait_seconds` and `run_seconds` are calculated from, at most
+    /// 1,000.
     samples: u32,
     /// Time from available to claimed.
     wait_seconds: Option<QuantilesView>,
@@ -101,8 +106,9 @@ impl QueryParameters for QueuesQuery {}
 
 /// List queues
 ///
-/// Returns the number of jobs by priority, and the number of workers that an autoscaler should start. Every server reports on the whole
-/// database. Credentials that are limited to specific queues see only those queues.
+/// Returns the number of jobs by priority, and the number of workers that an autoscaler should
+/// start. Every server reports on the whole database. Credentials that are limited to specific
+/// queues see only those queues.
 #[utoipa::path(get, path = "/v1/queues", tag = "jobs",
     params(QueuesQuery),
     responses((status = 200, description = "State of the queues", body = QueueList)))]

@@ -59,9 +59,10 @@ impl From<(QueueName, Rate)> for RatedQueue {
 
 /// Set the rate of a queue
 ///
-/// All workers together then claim its jobs no faster, in their usual order and without using attempts. Retries take a token too. A new
-/// rate starts with its burst. A changed one keeps the number of used tokens, so repeating the request is safe. The server's own queues,
-/// such as `images`, get 403.
+/// All workers together then claim its jobs no faster, in their usual order and without using
+/// attempts. Retries take a token too. A new rate starts with its burst. A changed one keeps the
+/// number of used tokens, so repeating the request is safe. The server's own queues, such as
+/// `images`, get 403.
 #[utoipa::path(put, path = "/v1/queues/{queue}/rate", tag = "jobs", request_body = QueueRate,
     params(("queue" = String, Path, description = "Name of the queue", pattern = "^[a-z][a-z0-9._-]{0,63}$")),
     responses((status = 200, description = "The rate", body = QueueRate), PutRateProblems))]

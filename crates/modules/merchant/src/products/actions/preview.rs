@@ -29,7 +29,8 @@ pub(crate) struct ActionPreview {
     previewed_at: Timestamp,
     /// Number of products.
     total: i64,
-    /// Number of products that the other fields cover. It is below `total` if the preview has run out of time.
+    /// Number of products that the other fields cover. It is below `total` if the preview has run
+    /// out of time.
     checked: i64,
     /// Number of products that would change.
     changed: i64,
@@ -37,16 +38,20 @@ pub(crate) struct ActionPreview {
     changed_variants: usize,
     /// Number of products that would be skipped, as a whole or in some fields.
     skipped: i64,
-    /// Number of variants that a sale will miss, by the key of each market that has any. For `start_sale`, they are for sale there but
-    /// will not get this sale, for example because they have their own price. For `end_sale`, they keep another sale there.
+    /// Number of variants that a sale will miss, by the key of each market that has any. For
+    /// `start_sale`, they are for sale there but will not get this sale, for example because they
+    /// have their own price. For `end_sale`, they keep another sale there.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     missed_by_market: BTreeMap<String, usize>,
-    /// The first 50 products by id, each with its old and new prices. To see the others, preview 50 `product_ids` at a time.
+    /// The first 50 products by id, each with its old and new prices. To see the others, preview 50
+    /// `product_ids` at a time.
     products: Vec<PreviewedProduct>,
-    /// For an undo, the ids of the first 25,000 checked products and categories. Send some of them back to leave out the others.
+    /// For an undo, the ids of the first 25,000 checked products and categories. Send some of them
+    /// back to leave out the others.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     product_ids: Vec<Uuid>,
-    /// For `start_sale`, the ids of all checked products for which shoppers would pay more at once, in the shop or in any market.
+    /// For `start_sale`, the ids of all checked products for which shoppers would pay more at once,
+    /// in the shop or in any market.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     raised_product_ids: Vec<Uuid>,
     /// The first changes, with at most 100 fields in all.
@@ -60,9 +65,10 @@ pub(crate) struct ActionPreview {
 /// All warnings of one kind.
 #[derive(Serialize, ToSchema)]
 struct ActionWarning {
-    /// `zero_price`, `removed_sale`, `raised_price` for a sale that makes shoppers pay more at once, or `price_jump` for a price that more
-    /// than doubles or falls by more than half. An undo warns only of a `kept_sale`, which is newer than the price that is undone, or less
-    /// than half of the restored one.
+    /// `zero_price`, `removed_sale`, `raised_price` for a sale that makes shoppers pay more at
+    /// once, or `price_jump` for a price that more than doubles or falls by more than half. An undo
+    /// warns only of a `kept_sale`, which is newer than the price that is undone, or less than half
+    /// of the restored one.
     kind: String,
     /// Explanation, as a sentence.
     message: String,

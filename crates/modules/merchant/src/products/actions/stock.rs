@@ -1,13 +1,16 @@
 //! Undoes an action's changes of the stock.
 //!
-//! A wrong file has raised 10 tents to 100, and 3 have shipped since. Setting the stock back to 10 would sell those again, so the undo
-//! subtracts the file's 90 instead. That is right only while the file's difference is still a part of our number. Once someone has counted
-//! that shelf, or a report was judged by the wrong number, the SKU is skipped.
+//! A wrong file has raised 10 tents to 100, and 3 have shipped since. Setting the stock back to 10
+//! would sell those again, so the undo subtracts the file's 90 instead. That is right only while
+//! the file's difference is still a part of our number. Once someone has counted that shelf, or a
+//! report was judged by the wrong number, the SKU is skipped.
 //!
-//! The file's count time is taken back with its units, so that late reports are judged by the count before it.
+//! The file's count time is taken back with its units, so that late reports are judged by the count
+//! before it.
 //!
-//! A preview decides without locks. The run decides again under the lock of the SKU's row, and marks the change as undone in the same
-//! transaction, so no retry and no second undo moves the stock again.
+//! A preview decides without locks. The run decides again under the lock of the SKU's row, and
+//! marks the change as undone in the same transaction, so no retry and no second undo moves the
+//! stock again.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::slice;
@@ -119,7 +122,8 @@ impl Products {
         Ok(reversals)
     }
 
-    /// Reverts the stock of variants that the action has kept. This comes before the step, which may rename or delete them.
+    /// Reverts the stock of variants that the action has kept. This comes before the step, which
+    /// may rename or delete them.
     pub(super) async fn revert_counts(
         &self,
         tx: &mut Tx,
@@ -187,7 +191,8 @@ impl Products {
             };
             stock.adjust(correction, Some(tx)).await?;
         }
-        // This comes last, because returning units have lowered a preorder allotment as if they had just arrived.
+        // This comes last, because returning units have lowered a preorder allotment as if they had
+        // just arrived.
         let settings = reversal.wanted.to_configure(sku);
         let after = stock.configure(settings, Some(tx)).await?;
         let earlier_counts = stock

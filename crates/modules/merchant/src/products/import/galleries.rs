@@ -1,4 +1,5 @@
-//! Merges the images that a file lists into the stored lists, so that a missing column or row changes nothing.
+//! Merges the images that a file lists into the stored lists, so that a missing column or row
+//! changes nothing.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -10,7 +11,8 @@ use stanchion_shop::ShopError;
 
 use crate::Products;
 
-/// With this bound the arguments of a job have less than 64 KiB, even if each byte of the URL is escaped.
+/// With this bound the arguments of a job have less than 64 KiB, even if each byte of the URL is
+/// escaped.
 const MAX_URL_BYTES: usize = 4_000;
 
 /// An image of the file.
@@ -26,18 +28,20 @@ struct Entry<'a> {
 pub struct StatedImages {
     /// Number of new jobs: one for each URL of the products whose list has changed.
     pub enqueued: u64,
-    /// Products with images that are left out, each with their number. They exceed `media.max_per_product`, or their URL is too long.
+    /// Products with images that are left out, each with their number. They exceed
+    /// `media.max_per_product`, or their URL is too long.
     pub skipped: Vec<(Uuid, u64)>,
     /// States of the other images, before any of the new jobs has run.
     pub images: ImportedImages,
 }
 
 impl Products {
-    /// Stores the image lists of about 1,000 products, and enqueues the jobs that apply those that have changed, in one transaction.
-    /// Failed downloads of the other lists are tried again.
+    /// Stores the image lists of about 1,000 products, and enqueues the jobs that apply those that
+    /// have changed, in one transaction. Failed downloads of the other lists are tried again.
     ///
-    /// Call it after the products are committed, also for unchanged ones, so that a second import repairs a crash in between. No id may
-    /// occur twice, and an unknown one is ignored. A `dry_run` writes nothing, and counts an unknown id as a new product.
+    /// Call it after the products are committed, also for unchanged ones, so that a second import
+    /// repairs a crash in between. No id may occur twice, and an unknown one is ignored. A
+    /// `dry_run` writes nothing, and counts an unknown id as a new product.
     pub async fn state_images(
         &self,
         galleries: &[(Uuid, &Gallery)],
@@ -182,7 +186,8 @@ fn entries<'a>(gallery: &'a Gallery, old: &[ListedImage], max_images: usize) -> 
 }
 
 impl Entry<'_> {
-    /// Returns the entry of the list without its variants, and with the history that it has in the `old` list.
+    /// Returns the entry of the list without its variants, and with the history that it has in the
+    /// `old` list.
     fn to_listed(&self, old: &[ListedImage]) -> ListedImage {
         let same = old.iter().find(|image| image.source == self.source);
         let is_related = |image: &&ListedImage| is_same_file(&image.source, &self.source);

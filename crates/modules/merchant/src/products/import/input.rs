@@ -27,7 +27,8 @@ type Stream = Box<dyn AsyncRead + Send + Unpin>;
 pub struct ImportFile {
     /// Its bytes.
     pub stream: Stream,
-    /// The regular file that `stream` reads, if there is one. Otherwise a shop file is copied, because it is read twice.
+    /// The regular file that `stream` reads, if there is one. Otherwise a shop file is copied,
+    /// because it is read twice.
     pub file: Option<File>,
 }
 
@@ -45,7 +46,8 @@ impl ImportFile {
 pub struct ImportInput {
     /// Its first file.
     pub first: ImportFile,
-    /// The other files, if there can be any. Each is requested once the one before it has been read.
+    /// The other files, if there can be any. Each is requested once the one before it has been
+    /// read.
     pub further: Option<BoxStream<'static, io::Result<ImportFile>>>,
     /// How to read CSV.
     pub mapping: Mapping,
@@ -57,7 +59,8 @@ pub struct ImportInput {
     pub shop_currency: Option<String>,
     /// Name of the location in an inventory export that is `default` here.
     pub default_location: Option<String>,
-    /// Whether the caller may change the stock of existing variants. Otherwise a row fails if it would do so as a side effect.
+    /// Whether the caller may change the stock of existing variants. Otherwise a row fails if it
+    /// would do so as a side effect.
     pub can_write_stock: bool,
     /// Further options.
     pub options: ImportOptions,
@@ -113,7 +116,8 @@ pub(super) enum Source {
 }
 
 impl Import {
-    /// Largest size of the CSV that an import copies to temporary files. `http.max_streams` bounds the number of imports.
+    /// Largest size of the CSV that an import copies to temporary files. `http.max_streams` bounds
+    /// the number of imports.
     pub(crate) const MAX_SPOOLED_BYTES: u64 = 256 << 20;
 
     /// Recognizes the format of an input, and checks a shop file completely. It needs no database.
@@ -197,7 +201,8 @@ impl Import {
     }
 }
 
-/// Reads enough to recognize CSV. It stops early for other input, because a client can wait for the response to its first line.
+/// Reads enough to recognize CSV. It stops early for other input, because a client can wait for the
+/// response to its first line.
 async fn read_start(stream: &mut Stream) -> io::Result<Vec<u8>> {
     let mut start = Vec::with_capacity(DETECT_BYTES);
     while start.len() < DETECT_BYTES && stream.read_buf(&mut start).await? > 0 {
@@ -211,7 +216,8 @@ async fn read_start(stream: &mut Stream) -> io::Result<Vec<u8>> {
     Ok(start)
 }
 
-/// Copies a stream to a file without a name, which not even a killed process leaves behind. The copy takes its size from `room`.
+/// Copies a stream to a file without a name, which not even a killed process leaves behind. The
+/// copy takes its size from `room`.
 pub(crate) async fn spool(
     ImportFile { stream, file }: ImportFile,
     directory: &Path,

@@ -1,16 +1,20 @@
 //! Import of Shopify's inventory export.
 //!
-//! The file is a snapshot, and merchants import it more than once, before and after their product file. Three rules keep that harmless:
+//! The file is a snapshot, and merchants import it more than once, before and after their product
+//! file. Three rules keep that harmless:
 //!
-//! * Without `--set-stock`, a SKU that has a history keeps all of its stock. So an old file cannot undo sales, and two snapshots are never
-//!   mixed: if the store got 9 mugs, and a later file has 5 in the store and 4 in the depot, then filling only the depot would make 13.
-//! * With it, a newer export replaces an older one. But once a SKU's units have moved here, `On hand (current)` is only the number that the
-//!   merchant has seen: an unedited row changes nothing, and an edited one needs that number to be still right.
-//! * Units at `default`, which may have come from the product file, must be identified as one of the file's locations, or they would be
-//!   counted twice.
+//! * Without `--set-stock`, a SKU that has a history keeps all of its stock. So an old file cannot
+//!   undo sales, and two snapshots are never mixed: if the store got 9 mugs, and a later file has 5
+//!   in the store and 4 in the depot, then filling only the depot would make 13.
+//! * With it, a newer export replaces an older one. But once a SKU's units have moved here,
+//!   `On hand (current)` is only the number that the merchant has seen: an unedited row changes
+//!   nothing, and an edited one needs that number to be still right.
+//! * Units at `default`, which may have come from the product file, must be identified as one of
+//!   the file's locations, or they would be counted twice.
 //!
-//! Committed units stay on hand, and the SKU's imported reservation claims them. Unavailable units go to a location that is not sellable.
-//! Each of the file's locations has its own, because a file may list only some of them.
+//! Committed units stay on hand, and the SKU's imported reservation claims them. Unavailable units
+//! go to a location that is not sellable. Each of the file's locations has its own, because a file
+//! may list only some of them.
 
 mod places;
 
@@ -54,7 +58,8 @@ pub(super) struct InventoryImport<'a> {
     target: &'a Target,
     set_stock: bool,
     places: Places,
-    /// The hashes of the SKUs that get the file's quantities. Their rows in later batches apply too, although they have a history by then.
+    /// The hashes of the SKUs that get the file's quantities. Their rows in later batches apply
+    /// too, although they have a history by then.
     accepted: HashSet<u64>,
     /// The hashes of SKU and location of the file's quantities so far.
     stated: HashSet<u64>,
@@ -256,7 +261,8 @@ impl<'a> InventoryImport<'a> {
         Ok(planned)
     }
 
-    /// Returns the SKUs that keep their stock: those that have had units or orders, or were counted at one of the file's locations.
+    /// Returns the SKUs that keep their stock: those that have had units or orders, or were counted
+    /// at one of the file's locations.
     async fn find_kept(
         &self,
         variants: &[(StockRow, Vec<&InventoryRow>)],
@@ -300,7 +306,8 @@ impl<'a> InventoryImport<'a> {
         Ok(kept)
     }
 
-    /// Whether units of a SKU may have arrived or left in this shop, which Shopify's numbers would not reflect.
+    /// Whether units of a SKU may have arrived or left in this shop, which Shopify's numbers would
+    /// not reflect.
     async fn has_moved(&self, stock: &StockRow) -> Result<bool, ImportFailure> {
         let ledger = self.target.products.shop.stock();
         let mut before = stock.version + 1;
@@ -322,14 +329,16 @@ impl<'a> InventoryImport<'a> {
                 });
             match page.items.last() {
                 Some(oldest) if !has_moved => before = oldest.version,
-                // Movements under a previous SKU, and those that the retention has removed, may have been shipments too.
+                // Movements under a previous SKU, and those that the retention has removed, may
+                // have been shipments too.
                 _ => return Ok(true),
             }
         }
         Ok(false)
     }
 
-    /// Whether a row asks for a new quantity, and the stock is still as it was exported. Reports the row if it is out of date.
+    /// Whether a row asks for a new quantity, and the stock is still as it was exported. Reports
+    /// the row if it is out of date.
     fn is_fresh_edit(
         &self,
         row: &InventoryRow,
@@ -441,7 +450,8 @@ impl<'a> InventoryImport<'a> {
         }
     }
 
-    /// Returns the count of a location's unavailable units, if it needs one, and creates the location for them.
+    /// Returns the count of a location's unavailable units, if it needs one, and creates the
+    /// location for them.
     async fn count_unavailable(
         &mut self,
         level: InventoryLevel,
@@ -471,7 +481,8 @@ impl<'a> InventoryImport<'a> {
         }))
     }
 
-    /// Warns about the first units of a location if the SKU has units at one that the file does not list, which may be the same place.
+    /// Warns about the first units of a location if the SKU has units at one that the file does not
+    /// list, which may be the same place.
     fn check_unlisted(&self, counts: &[Planned], stock: &StockRow) {
         let listed = self.places.listed(stock);
         let has_unlisted = stock

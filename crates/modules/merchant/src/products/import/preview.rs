@@ -58,7 +58,8 @@ impl Target {
         Ok(ImportReport { changes, ..report })
     }
 
-    /// Returns the changes, and looks up the names of the products of which only a quantity changes.
+    /// Returns the changes, and looks up the names of the products of which only a quantity
+    /// changes.
     async fn changes(&self) -> Result<Vec<ProductChange>, CatalogError> {
         let mut changes = self.preview.take();
         let nameless: Vec<_> = changes

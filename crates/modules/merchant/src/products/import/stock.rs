@@ -1,4 +1,5 @@
-//! Applies the quantities and backorder settings of a file, and the changes of products that reach the stock.
+//! Applies the quantities and backorder settings of a file, and the changes of products that reach
+//! the stock.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -48,7 +49,8 @@ impl Target {
         Err(invalid(pointer, message.to_owned()))
     }
 
-    /// Writes one product together with its effects on the stock. A dry run only checks that the stock allows them.
+    /// Writes one product together with its effects on the stock. A dry run only checks that the
+    /// stock allows them.
     pub(super) async fn store_with_stock(
         &self,
         writes: Arc<[Write]>,
@@ -90,7 +92,8 @@ impl Target {
         if stored.await.map_err(to_catalog)?.is_none() {
             return Ok(false);
         }
-        // Unlike a quantity, a limit need not commit with its variant, because the next import sets a missing one.
+        // Unlike a quantity, a limit need not commit with its variant, because the next import sets
+        // a missing one.
         for limit in &limits {
             self.configure(limit).await?;
         }
@@ -116,7 +119,8 @@ impl Target {
         configured.map_err(to_catalog)
     }
 
-    /// Reads the stock of the changed and removed variants, by the SKUs that they have before the write.
+    /// Reads the stock of the changed and removed variants, by the SKUs that they have before the
+    /// write.
     async fn affected_rows(
         &self,
         write: &Write,
@@ -195,7 +199,8 @@ impl Target {
         let is_reached =
             |count: &Count| count.on_hand == rows.get(&count.sku).map_or(0, |row| row.on_hand);
         for count in &mut counts {
-            // A delivery may have led to the sheet's quantity already. Unless that is recorded, the sheet could apply later.
+            // A delivery may have led to the sheet's quantity already. Unless that is recorded, the
+            // sheet could apply later.
             if count.unless_counted_since.is_some() && is_reached(count) {
                 count.expected = Some(count.on_hand);
             }
@@ -234,7 +239,8 @@ impl Target {
     }
 }
 
-/// Divides counts into transactions. One SKU's locations stay together, or an undo would take some of them for a later count.
+/// Divides counts into transactions. One SKU's locations stay together, or an undo would take some
+/// of them for a later count.
 fn chunks_of_whole_skus(mut counts: &[Count]) -> Vec<&[Count]> {
     let mut chunks = Vec::new();
     while counts.len() > COUNT_CHUNK {
@@ -247,7 +253,8 @@ fn chunks_of_whole_skus(mut counts: &[Count]) -> Vec<&[Count]> {
     chunks
 }
 
-/// Returns the count for the previous SKU of a renamed variant whose new option divides its units among several. It keeps only its part.
+/// Returns the count for the previous SKU of a renamed variant whose new option divides its units
+/// among several. It keeps only its part.
 fn divided_count(
     variant: &VariantWrite,
     stock: &StatedStock,
@@ -267,7 +274,8 @@ fn divided_count(
     })
 }
 
-/// Fails as the stock would if a write took a SKU from a cart, wrote off units, or made a bundle of something that cannot be one.
+/// Fails as the stock would if a write took a SKU from a cart, wrote off units, or made a bundle of
+/// something that cannot be one.
 fn foresee_refusal(write: &Write, rows: &HashMap<String, StockRow>) -> Result<(), ShopError> {
     let check_released = |sku: &str| match rows.get(sku) {
         Some(row) if row.held() > 0 => Err(StockError::Reserved {
@@ -300,8 +308,8 @@ fn foresee_refusal(write: &Write, rows: &HashMap<String, StockRow>) -> Result<()
     Ok(())
 }
 
-/// Returns the change of a backorder limit that a file asks for. A limit that the merchant has chosen stays, even if it is 0, and
-/// so does a preorder allotment.
+/// Returns the change of a backorder limit that a file asks for. A limit that the merchant has
+/// chosen stays, even if it is 0, and so does a preorder allotment.
 fn new_limit(stock: &StatedStock, row: Option<&StockRow>) -> Option<Configure> {
     if row.is_some_and(|row| row.preorder) {
         return None;

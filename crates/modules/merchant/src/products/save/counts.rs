@@ -17,14 +17,16 @@ use utoipa::ToSchema;
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct VariantCount {
-    /// Units on the shelf, including those in carts and in orders that have not shipped. Fewer than these cause a shortage.
-    /// An unchanged quantity does not rank as a count.
+    /// Units on the shelf, including those in carts and in orders that have not shipped. Fewer than
+    /// these cause a shortage. An unchanged quantity does not rank as a count.
     #[schema(minimum = 0)]
     on_hand: i64,
-    /// The units on hand that you last read; the default is 0, as for a new variant. The save is refused if they have changed since.
+    /// The units on hand that you last read; the default is 0, as for a new variant. The save is
+    /// refused if they have changed since.
     #[serde(default)]
     expected: i64,
-    /// Code of the location. Required if the SKU has ever had units at a sellable location other than `default`.
+    /// Code of the location. Required if the SKU has ever had units at a sellable location other
+    /// than `default`.
     location: Option<String>,
 }
 

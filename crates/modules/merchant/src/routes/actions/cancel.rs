@@ -13,8 +13,9 @@ use crate::problems::ActionProblems;
 
 /// Cancel a bulk change or an undo
 ///
-/// After the response, the action changes no more products. Those that it has already changed stay so until you undo it. An action that has
-/// finished is returned as it is. This also works while the switch `read-only` is enabled.
+/// After the response, the action changes no more products. Those that it has already changed stay
+/// so until you undo it. An action that has finished is returned as it is. This also works while
+/// the switch `read-only` is enabled.
 #[utoipa::path(post, path = "/v1/actions/{id}/cancel", tag = "catalog",
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the bulk change or the undo")),
     responses((status = 200, description = "The finished action", body = ActionView), ActionProblems))]

@@ -48,8 +48,8 @@ impl QueryParameters for PageQuery {}
 
 /// List a product's changes, newest first
 ///
-/// It requires `catalog:write`, because it includes drafts and private fields. A deleted product keeps its history under its id, and an
-/// unknown id has none.
+/// It requires `catalog:write`, because it includes drafts and private fields. A deleted product
+/// keeps its history under its id, and an unknown id has none.
 #[utoipa::path(get, path = "/v1/products/{product}/history", tag = "catalog",
     params(ProductPath, PageQuery),
     responses((status = 200, description = "Page of results", body = HistoryPage), HistoryProblems))]
@@ -67,7 +67,8 @@ pub(crate) async fn list_product_history(
 
 /// List an action's changes
 ///
-/// They are sorted by product id. `limit` counts products, and an import can change a product more than once.
+/// They are sorted by product id. `limit` counts products, and an import can change a product more
+/// than once.
 #[utoipa::path(get, path = "/v1/actions/{id}/changes", tag = "catalog",
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the action"), PageQuery),
     responses((status = 200, description = "Page of results", body = HistoryPage), HistoryProblems))]
@@ -93,7 +94,8 @@ pub(crate) async fn list_action_changes(
 
 /// List the changes that a bulk change or an undo has skipped
 ///
-/// `limit` counts products, each of which can have several skipped fields. The list is final once the action has finished.
+/// `limit` counts products, each of which can have several skipped fields. The list is final once
+/// the action has finished.
 #[utoipa::path(get, path = "/v1/actions/{id}/skipped", tag = "catalog",
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the action"), PageQuery),
     responses((status = 200, description = "Page of results", body = SkippedChangePage), HistoryProblems))]

@@ -42,7 +42,8 @@ impl QueryParameters for ActionsQuery {}
 
 /// List the actions of the last 90 days
 ///
-/// An action is one save, import, bulk change or undo. A save or an import that changes nothing is not listed.
+/// An action is one save, import, bulk change or undo. A save or an import that changes nothing is
+/// not listed.
 #[utoipa::path(get, path = "/v1/actions", tag = "catalog", params(ActionsQuery),
     responses((status = 200, description = "Page of results", body = ActionPage), PageProblems))]
 pub(crate) async fn list_actions(

@@ -21,8 +21,8 @@ use crate::{Merchant, WriteOff};
 
 /// Preview a bulk change or an undo
 ///
-/// Counts what would change, shows a sample, and warns of surprising prices. It writes nothing. It takes no locks either, so it cannot
-/// foresee that a cart, an order or a bundle prevents a change.
+/// Counts what would change, shows a sample, and warns of surprising prices. It writes nothing. It
+/// takes no locks either, so it cannot foresee that a cart, an order or a bundle prevents a change.
 #[utoipa::path(post, path = "/v1/actions/preview", tag = "catalog", request_body = ActionInput,
     responses((status = 200, description = "The preview", body = ActionPreview), PreviewProblems))]
 pub(crate) async fn preview_action(
@@ -42,9 +42,10 @@ pub(crate) async fn preview_action(
 
 /// Start a bulk change or an undo
 ///
-/// The action runs in the background, survives a restart, and changes each product once. Poll its URL until `progress.finished` is true,
-/// and then list what it has skipped. To restore a deleted product, undo its deletion. `delete` skips products that have units, unless you
-/// also have the scope `stock:write`. An undo with `stock: true` requires that scope.
+/// The action runs in the background, survives a restart, and changes each product once. Poll its
+/// URL until `progress.finished` is true, and then list what it has skipped. To restore a deleted
+/// product, undo its deletion. `delete` skips products that have units, unless you also have the
+/// scope `stock:write`. An undo with `stock: true` requires that scope.
 ///
 /// Send an `Idempotency-Key`, so that a retry does not raise the prices a second time.
 #[utoipa::path(post, path = "/v1/actions", tag = "catalog", request_body = ActionInput, params(IdempotencyKey),

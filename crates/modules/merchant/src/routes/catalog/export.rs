@@ -23,14 +23,16 @@ const MAX_IDS: usize = 200;
 
 /// Export all products
 ///
-/// The response has one product with its variants per line, sorted by id. An import with `replace=true` restores their fields. If the
-/// database fails during the export or a product is unreadable, the connection is closed, so that the client can detect an incomplete
-/// export. Only callers with `catalog:write` get drafts, disabled variants, `private_attributes`, `components`, `cost`, `markets` and sales
-/// that are not in effect.
+/// The response has one product with its variants per line, sorted by id. An import with
+/// `replace=true` restores their fields. If the database fails during the export or a product is
+/// unreadable, the connection is closed, so that the client can detect an incomplete export. Only
+/// callers with `catalog:write` get drafts, disabled variants, `private_attributes`, `components`,
+/// `cost`, `markets` and sales that are not in effect.
 ///
-/// With `format=csv`, the response has one row per variant for spreadsheets. You can import it again with any subset of its columns.
-/// Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values.
-/// The column `exported_at` keeps those values from being applied twice.
+/// With `format=csv`, the response has one row per variant for spreadsheets. You can import it
+/// again with any subset of its columns. Callers with `stock:read` also get the units on hand as
+/// `exported_quantity`, and an empty column `quantity` for new values. The column `exported_at`
+/// keeps those values from being applied twice.
 #[utoipa::path(get, path = "/v1/catalog/export", tag = "catalog",
     params(
         ("format" = Option<String>, Query, description = "`ndjson`, the default, or `csv`", pattern = "^(ndjson|csv)$"),
@@ -95,7 +97,8 @@ pub(crate) async fn export_catalog(
         }
         _ => (export(catalog, options).boxed(), "application/x-ndjson"),
     };
-    // If the database is unavailable, the first chunk fails, and the client gets a problem instead of an empty export.
+    // If the database is unavailable, the first chunk fails, and the client gets a problem instead
+    // of an empty export.
     let first: Bytes = chunks
         .next()
         .await

@@ -32,7 +32,8 @@ use crate::{Import, ImportFile, ImportInput, Merchant};
 /// Number of events that wait for a slow client. Each can quote a whole line.
 const EVENTS: usize = 4;
 const FORM: &str = "multipart/form-data";
-/// Accepted media types. The content decides on the format, because browsers label CSV by the software that opens it.
+/// Accepted media types. The content decides on the format, because browsers label CSV by the
+/// software that opens it.
 const MEDIA_TYPES: [&str; 7] = [
     "application/x-ndjson",
     "application/ndjson",
@@ -53,7 +54,8 @@ pub(crate) enum ImportLine {
     End {
         /// Counts of the import.
         summary: Box<ImportSummary>,
-        /// Findings from the comparison with the stored products, such as a change of status or a tenfold price.
+        /// Findings from the comparison with the stored products, such as a change of status or a
+        /// tenfold price.
         #[serde(skip_serializing_if = "Option::is_none")]
         warnings: Option<Vec<Warning>>,
         /// Findings about a CSV file.
@@ -62,7 +64,8 @@ pub(crate) enum ImportLine {
         /// With `complete`: the products and variants that the files lack.
         #[serde(skip_serializing_if = "Option::is_none")]
         missing: Option<Missing>,
-        /// In a dry run: the variants that would be created or changed, with their fields. These are the first 200 by SKU.
+        /// In a dry run: the variants that would be created or changed, with their fields. These
+        /// are the first 200 by SKU.
         #[serde(skip_serializing_if = "Option::is_none")]
         changes: Option<Vec<ProductChange>>,
         /// Problem that ended the import early. The counted variants remain imported.
@@ -85,19 +88,22 @@ type Outcome = Result<ImportReport, ImportError>;
 
 /// Import products
 ///
-/// The body is NDJSON, or up to 256 MiB of CSV: Stanchion's own format, or a product export from Shopify or WooCommerce. The format is
-/// detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`. Without
-/// that scope, a row fails if it would change the units or the backorder limit of an existing variant.
+/// The body is NDJSON, or up to 256 MiB of CSV: Stanchion's own format, or a product export from
+/// Shopify or WooCommerce. The format is detected from the first bytes. You can also send a Shopify
+/// inventory CSV, which requires the scope `stock:write`. Without that scope, a row fails if it
+/// would change the units or the backorder limit of an existing variant.
 ///
-/// Send the parts of a split export as the `file` parts of one form. If the columns of a file are not understood, or if a price or a
-/// quantity would be dropped, nothing is imported. The problem then lists the `columns`, with proposals for `map`.
+/// Send the parts of a split export as the `file` parts of one form. If the columns of a file are
+/// not understood, or if a price or a quantity would be dropped, nothing is imported. The problem
+/// then lists the `columns`, with proposals for `map`.
 ///
-/// NDJSON has one product per line, of at most 16 MiB. A line whose `id`, `slug` or SKUs name a product is a JSON Merge Patch (RFC 7396):
-/// it changes only the fields and variants that it contains, so `{"sku": "A", "regular_price": 900}` changes one variant. Any other line
-/// creates a product. A line that names several products is rejected, and so is one with `stock`.
+/// NDJSON has one product per line, of at most 16 MiB. A line whose `id`, `slug` or SKUs name a
+/// product is a JSON Merge Patch (RFC 7396): it changes only the fields and variants that it
+/// contains, so `{"sku": "A", "regular_price": 900}` changes one variant. Any other line creates a
+/// product. A line that names several products is rejected, and so is one with `stock`.
 ///
-/// The response is a stream: read it while sending the request. It has one line for each rejected line and ends with a line that contains
-/// the `summary`, which counts variants.
+/// The response is a stream: read it while sending the request. It has one line for each rejected
+/// line and ends with a line that contains the `summary`, which counts variants.
 #[utoipa::path(post, path = "/v1/catalog/import", tag = "catalog",
     request_body(
         content(
@@ -210,7 +216,8 @@ async fn files(
     let first = form.next_file().await?.ok_or(ProblemKind::BAD_REQUEST)?;
     let further = stream::try_unfold(form, |mut form| async move {
         let next = form.next_file().await?;
-        // A skipped field may be an option such as `dry_run`, or a part of the export whose products would be withdrawn.
+        // A skipped field may be an option such as `dry_run`, or a part of the export whose
+        // products would be withdrawn.
         if form.has_other_fields() {
             return Err(bad_request(
                 "each part of the form must be named `file`; options belong in the query",

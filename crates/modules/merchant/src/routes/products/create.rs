@@ -21,10 +21,12 @@ use crate::problems::CreateProblems;
 
 /// Create a product
 ///
-/// List its variants in `variants`. A product with one variant can have that variant's fields at the top level instead, as in
-/// `{"name": "Lamp", "sku": "LAMP-1", "regular_price": 4900}`. Setting `stock` also requires the scope `stock:write`.
+/// List its variants in `variants`. A product with one variant can have that variant's fields at
+/// the top level instead, as in `{"name": "Lamp", "sku": "LAMP-1", "regular_price": 4900}`. Setting
+/// `stock` also requires the scope `stock:write`.
 ///
-/// With an `Idempotency-Key`, a retry returns the first response and does not create a second product.
+/// With an `Idempotency-Key`, a retry returns the first response and does not create a second
+/// product.
 #[utoipa::path(post, path = "/v1/products", tag = "catalog", request_body = ProductInput,
     params(IdempotencyKey, ActionKey),
     responses(

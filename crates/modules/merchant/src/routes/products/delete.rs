@@ -13,9 +13,11 @@ use crate::{Merchant, WriteOff};
 
 /// Delete a product
 ///
-/// Deletes it with all its variants and images. `If-Match` must name its current `version`, so that nobody deletes what they have not seen.
-/// The slug and the SKUs can be used again. The stock is written off, so a product that has units at any location also requires the scope
-/// `stock:write`. A product cannot be deleted while a variant is in a cart, in an unshipped order or in a bundle of another product.
+/// Deletes it with all its variants and images. `If-Match` must name its current `version`, so that
+/// nobody deletes what they have not seen. The slug and the SKUs can be used again. The stock is
+/// written off, so a product that has units at any location also requires the scope `stock:write`.
+/// A product cannot be deleted while a variant is in a cart, in an unshipped order or in a bundle
+/// of another product.
 ///
 /// For 30 days, you can restore it by undoing the action with `POST /v1/actions`.
 #[utoipa::path(delete, path = "/v1/products/{product}", tag = "catalog",

@@ -1,5 +1,5 @@
-//! Schemas of the documents that a [`ProductEdit`](stanchion_catalog::ProductEdit) reads. They are put together from [`ProductFields`] and
-//! [`VariantFields`], so that they get each new field.
+//! Schemas of the documents that a [`ProductEdit`](stanchion_catalog::ProductEdit) reads. They are
+//! put together from [`ProductFields`] and [`VariantFields`], so that they get each new field.
 
 use stanchion_catalog::{
     FLAT_FIELDS, MarketEntryView, ProductFields, Sale, TranslationPatch, VariantFields,
@@ -28,10 +28,12 @@ pub(crate) struct VariantPatch;
 #[derive(ToSchema)]
 #[expect(dead_code, reason = "it exists only for the OpenAPI document")]
 struct Creation {
-    /// ISO 4217 code of the currency of the amounts. It sets the shop's currency if there is none yet, and must otherwise equal it.
+    /// ISO 4217 code of the currency of the amounts. It sets the shop's currency if there is none
+    /// yet, and must otherwise equal it.
     #[schema(pattern = "^[A-Z]{3}$", example = "EUR")]
     currency: Option<String>,
-    /// The variants. Leave it out to state the fields of a single variant, such as `sku` and `regular_price`, at the top level.
+    /// The variants. Leave it out to state the fields of a single variant, such as `sku` and
+    /// `regular_price`, at the top level.
     #[schema(min_items = 1, max_items = 2_048, required = false)]
     variants: Vec<VariantInput>,
 }
@@ -43,8 +45,8 @@ struct Change {
     /// ISO 4217 code of the currency of the amounts. It must be the shop's.
     #[schema(pattern = "^[A-Z]{3}$", example = "EUR")]
     currency: Option<String>,
-    /// Variants to change, each found by its `id` or else by its `sku`, and variants to add. If the product has only one, its fields can
-    /// stand at the top level instead.
+    /// Variants to change, each found by its `id` or else by its `sku`, and variants to add. If the
+    /// product has only one, its fields can stand at the top level instead.
     #[schema(max_items = 2_048)]
     variants: Vec<VariantPatch>,
     /// Ids of variants to delete. Their stock is written off. At least one variant must remain.
@@ -58,7 +60,8 @@ struct Change {
 struct Identity {
     /// Id of a stored variant.
     id: Option<Uuid>,
-    /// The variant's `version` as you have read it. The change fails with 412 if the variant has been edited since.
+    /// The variant's `version` as you have read it. The change fails with 412 if the variant has
+    /// been edited since.
     version: Option<i64>,
 }
 
@@ -144,7 +147,8 @@ pub(crate) fn object<T: PartialSchema>() -> Object {
     }
 }
 
-/// Returns the schema of a struct without required fields, in which `null` can remove a single attribute.
+/// Returns the schema of a struct without required fields, in which `null` can remove a single
+/// attribute.
 fn patch_of<T: PartialSchema>() -> Object {
     let mut object = object::<T>();
     object.required.clear();
@@ -167,7 +171,8 @@ fn nullable(name: &str) -> RefOr<Schema> {
     RefOr::T(Schema::OneOf(choice.build()))
 }
 
-/// Allows `null` for each list. Otherwise a generated Java client sends the lists that its caller has not set as empty ones.
+/// Allows `null` for each list. Otherwise a generated Java client sends the lists that its caller
+/// has not set as empty ones.
 fn with_nullable_lists(mut object: Object) -> Object {
     for schema in object.properties.values_mut() {
         if let RefOr::T(Schema::Array(list)) = schema {
@@ -187,7 +192,8 @@ fn map(description: &str) -> RefOr<Schema> {
         .into()
 }
 
-/// Adds `translations` to a product or a category. A derived schema cannot allow `null` as a map's value.
+/// Adds `translations` to a product or a category. A derived schema cannot allow `null` as a map's
+/// value.
 pub(crate) fn with_translations(mut object: Object) -> Object {
     let translations = ObjectBuilder::new()
         .schema_type(SchemaType::Array(vec![Type::Object, Type::Null]))

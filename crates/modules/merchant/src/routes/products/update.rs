@@ -19,13 +19,16 @@ use crate::{Merchant, WriteOff};
 
 /// Update a product and its variants
 ///
-/// Changes the product's own fields, adds, changes and removes variants, and sets their stock, all or nothing. The body is a JSON Merge
-/// Patch (RFC 7396), except for `variants`: each item is a patch of the variant with its `id` or its `sku`, or else a new variant. Variants
-/// that it does not list stay as they are.
+/// Changes the product's own fields, adds, changes and removes variants, and sets their stock, all
+/// or nothing. The body is a JSON Merge Patch (RFC 7396), except for `variants`: each item is a
+/// patch of the variant with its `id` or its `sku`, or else a new variant. Variants that it does
+/// not list stay as they are.
 ///
-/// `If-Match` fails only if the product's own fields have been edited since you read it, or a variant that you change or remove, or if a
-/// quantity that you change has been saved since. Removing a variant or changing a SKU counts as an edit of the product. Setting `stock`, or
-/// removing a variant that has units, also requires the scope `stock:write`. A person also needs it to turn off `track_stock`.
+/// `If-Match` fails only if the product's own fields have been edited since you read it, or a
+/// variant that you change or remove, or if a quantity that you change has been saved since.
+/// Removing a variant or changing a SKU counts as an edit of the product. Setting `stock`, or
+/// removing a variant that has units, also requires the scope `stock:write`. A person also needs it
+/// to turn off `track_stock`.
 #[utoipa::path(patch, path = "/v1/products/{product}", tag = "catalog",
     request_body(content((ProductPatch = "application/merge-patch+json"), (ProductPatch = "application/json")),
         description = "Fields to change"),
@@ -57,9 +60,10 @@ pub(crate) async fn update_product(
 
 /// Save a product that you have read
 ///
-/// Works like `PATCH`, with two differences. The body can be the response to a `GET`: read-only fields are ignored, and so is a `price`
-/// that you have not changed. And each field that it has is replaced as a whole, so an attribute that is missing from `attributes` is
-/// removed. Fields and variants that the body omits stay as they are, so saving a public page loses nothing private.
+/// Works like `PATCH`, with two differences. The body can be the response to a `GET`: read-only
+/// fields are ignored, and so is a `price` that you have not changed. And each field that it has is
+/// replaced as a whole, so an attribute that is missing from `attributes` is removed. Fields and
+/// variants that the body omits stay as they are, so saving a public page loses nothing private.
 #[utoipa::path(put, path = "/v1/products/{product}", tag = "catalog", request_body = ProductPatch,
     params(ProductPath, IfMatch, ActionKey),
     responses(

@@ -27,8 +27,9 @@ impl QueryParameters for HistoryQuery {}
 
 /// List the changes of a variant's price
 ///
-/// Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. It requires
-/// `catalog:write`, because it includes the prices from before the product was published.
+/// Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale
+/// has caused it. It requires `catalog:write`, because it includes the prices from before the
+/// product was published.
 #[utoipa::path(get, path = "/v1/variants/{id}/prices", tag = "catalog",
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the variant"),

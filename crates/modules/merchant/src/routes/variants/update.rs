@@ -37,10 +37,11 @@ impl QueryParameters for WriteQuery {
 
 /// Update a variant
 ///
-/// The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. `If-Match` takes the `ETag` of the variant
-/// or of its product, and fails only if this variant has been edited since. So price updates conflict neither with those of other variants
-/// nor with a merchant who edits the product's text. Setting `stock` also requires the scope `stock:write`. A person also needs it to turn
-/// off `track_stock`.
+/// The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it.
+/// `If-Match` takes the `ETag` of the variant or of its product, and fails only if this variant has
+/// been edited since. So price updates conflict neither with those of other variants nor with a
+/// merchant who edits the product's text. Setting `stock` also requires the scope `stock:write`. A
+/// person also needs it to turn off `track_stock`.
 #[utoipa::path(patch, path = "/v1/variants/{id}", tag = "catalog",
     request_body(content((VariantPatch = "application/merge-patch+json"), (VariantPatch = "application/json")),
         description = "Fields to change"),
@@ -69,8 +70,9 @@ pub(crate) async fn update_variant(
 
 /// Save a variant that you have read
 ///
-/// Works like `PATCH`, but the body can be the response to a `GET`: read-only fields are ignored, and so is a `price` that you have not
-/// changed. Each field that the body has is replaced as a whole, and the others stay as they are.
+/// Works like `PATCH`, but the body can be the response to a `GET`: read-only fields are ignored,
+/// and so is a `price` that you have not changed. Each field that the body has is replaced as a
+/// whole, and the others stay as they are.
 #[utoipa::path(put, path = "/v1/variants/{id}", tag = "catalog", request_body = VariantPatch,
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the variant"), WriteQuery, IfMatch),
     responses(
@@ -97,8 +99,9 @@ pub(crate) async fn put_variant(
 
 /// Delete a variant
 ///
-/// Its stock is written off, so a variant that has units at any location also requires the scope `stock:write`. A variant cannot be deleted
-/// while it is in a cart, in an unshipped order or in a bundle, or if it is the last one of its product.
+/// Its stock is written off, so a variant that has units at any location also requires the scope
+/// `stock:write`. A variant cannot be deleted while it is in a cart, in an unshipped order or in a
+/// bundle, or if it is the last one of its product.
 #[utoipa::path(delete, path = "/v1/variants/{id}", tag = "catalog",
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the variant"), IfMatch),
     responses((status = 204, description = "Deleted"), DeleteVariantProblems))]

@@ -31,16 +31,18 @@ pub(crate) struct KeyInput {
     /// Scopes of the key. The caller must have all of them.
     #[schema(value_type = Vec<Scope>, min_items = 1, example = json!(["catalog:read"]))]
     scopes: Vec<String>,
-    /// Queues to which the key is limited. The caller must have all of them. By default the key has the same queues as the caller.
+    /// Queues to which the key is limited. The caller must have all of them. By default the key has
+    /// the same queues as the caller.
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false, min_items = 1, max_items = 100, example = json!(["mail"]))]
     queues: Option<Vec<String>>,
-    /// Rate limits to which the key is restricted. The caller must have all of them. By default the key has the same limits as the caller.
+    /// Rate limits to which the key is restricted. The caller must have all of them. By default the
+    /// key has the same limits as the caller.
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false, min_items = 1, max_items = 100, example = json!(["searches"]))]
     limits: Option<Vec<String>>,
-    /// Lifetime in seconds. The maximum, which is also the default, is the remaining lifetime of the key that creates this one, or
-    /// `auth.key_max_days` if a token creates it.
+    /// Lifetime in seconds. The maximum, which is also the default, is the remaining lifetime of
+    /// the key that creates this one, or `auth.key_max_days` if a token creates it.
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false, minimum = 1, maximum = 316_224_000)]
     expires_in_seconds: Option<u64>,
@@ -57,12 +59,13 @@ pub(crate) struct CreatedKey {
 
 /// Create an API key
 ///
-/// The response contains the secret. You cannot read it again later, because only a keyed hash is stored. The new key stays valid when the
-/// key that created it is revoked, unless that key is revoked with `descendants=true`.
+/// The response contains the secret. You cannot read it again later, because only a keyed hash is
+/// stored. The new key stays valid when the key that created it is revoked, unless that key is
+/// revoked with `descendants=true`.
 ///
-/// A person must have signed in within the last ten minutes. After they are removed or get another role or password, their keys
-/// and the descendants of those keys stay valid, but can no longer manage people or keys. If their role comes from a group, their keys never
-/// can.
+/// A person must have signed in within the last ten minutes. After they are removed or get another
+/// role or password, their keys and the descendants of those keys stay valid, but can no longer
+/// manage people or keys. If their role comes from a group, their keys never can.
 #[utoipa::path(post, path = "/v1/keys", tag = "keys", request_body = KeyInput, responses(
     (status = 201, description = "The key", body = CreatedKey),
     ContentProblems,

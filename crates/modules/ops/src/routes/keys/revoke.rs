@@ -17,7 +17,8 @@ use crate::problems::people_problem;
 /// Keys that stay valid after a revocation.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct ValidDescendants {
-    /// Valid keys that the revoked key has created, directly or through other keys. At most 1,000 are listed.
+    /// Valid keys that the revoked key has created, directly or through other keys. At most 1,000
+    /// are listed.
     valid_descendants: Vec<KeyView>,
 }
 
@@ -37,8 +38,9 @@ impl QueryParameters for RevokeQuery {
 
 /// Revoke an API key
 ///
-/// This server rejects the key immediately, and all other servers do so within a second. Any keys that it created stay valid, and the
-/// response lists them. `descendants=true` revokes them too, even if the key itself is already revoked.
+/// This server rejects the key immediately, and all other servers do so within a second. Any keys
+/// that it created stay valid, and the response lists them. `descendants=true` revokes them too,
+/// even if the key itself is already revoked.
 #[utoipa::path(delete, path = "/v1/keys/{id}", tag = "keys",
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the key"),

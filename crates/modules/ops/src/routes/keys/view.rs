@@ -31,11 +31,13 @@ pub(crate) struct KeyView {
     /// Revocation time.
     #[schema(value_type = Option<String>, format = DateTime)]
     revoked_at: Option<Timestamp>,
-    /// Creator: `key:ID` for another key, `person:ID` for a person, or `token:SUBJECT` for a token. `null` for the command line.
+    /// Creator: `key:ID` for another key, `person:ID` for a person, or `token:SUBJECT` for a token.
+    /// `null` for the command line.
     #[schema(example = "key:01973c1e-5a0b-7c3e-9f0e-6d2b8a4c1f57")]
     created_by: Option<String>,
-    /// Whether the key stems from a person who was removed, got another role or password, or has their role from a group. It can then
-    /// manage neither people nor keys, but keeps its other rights until you revoke it.
+    /// Whether the key stems from a person who was removed, got another role or password, or has
+    /// their role from a group. It can then manage neither people nor keys, but keeps its other
+    /// rights until you revoke it.
     #[schema(required = false)]
     orphaned: bool,
 }

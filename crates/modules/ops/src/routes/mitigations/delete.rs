@@ -27,7 +27,8 @@ impl QueryParameters for EndQuery {}
 
 /// End a mitigation early
 ///
-/// As when it started, the change applies to this server immediately and reaches the other servers through the database.
+/// As when it started, the change applies to this server immediately and reaches the other servers
+/// through the database.
 #[utoipa::path(delete, path = "/v1/mitigations/{name}", tag = "overload",
     params(
         ("name" = String, Path, description = "Name of the mitigation", pattern = "^[a-z][a-z0-9._-]{0,63}$"),

@@ -22,7 +22,8 @@ pub(crate) struct MitigationInput {
     switch: Option<String>,
     /// Value of the switch.
     enabled: Option<bool>,
-    /// Limited requests: `class:NAME`, `route:METHOD PATH`, `client:ADDRESS`, `keyless:ADDRESS,ADDRESS` or `key:ID`.
+    /// Limited requests: `class:NAME`, `route:METHOD PATH`, `client:ADDRESS`,
+    /// `keyless:ADDRESS,ADDRESS` or `key:ID`.
     scope: Option<String>,
     /// Limit on each server; 0 rejects all requests of the scope.
     requests_per_second: Option<u32>,
@@ -49,8 +50,9 @@ impl QueryParameters for StartQuery {}
 
 /// Start or replace a mitigation
 ///
-/// The mitigation takes effect on this server immediately, even if the database is unavailable. If the database is available, all other
-/// servers follow within one second. Repeating the request restarts the time to live.
+/// The mitigation takes effect on this server immediately, even if the database is unavailable. If
+/// the database is available, all other servers follow within one second. Repeating the request
+/// restarts the time to live.
 #[utoipa::path(put, path = "/v1/mitigations/{name}", tag = "overload", request_body = MitigationInput,
     params(
         ("name" = String, Path, description = "Name of the mitigation", pattern = "^[a-z][a-z0-9._-]{0,63}$"),

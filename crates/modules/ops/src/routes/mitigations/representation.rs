@@ -61,15 +61,17 @@ pub(crate) struct GuardChange {
 pub(crate) struct GuardResult {
     /// Server that responds.
     pub(super) server: String,
-    /// When starting a mitigation: the number of requests to this server in the last 60 seconds that it would have affected.
+    /// When starting a mitigation: the number of requests to this server in the last 60 seconds
+    /// that it would have affected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) affected_requests: Option<u64>,
-    /// Whether the change is stored in the database, including its synchronous standby. If not, send it to each server yourself. This
-    /// server stores it once the database is available.
+    /// Whether the change is stored in the database, including its synchronous standby. If not,
+    /// send it to each server yourself. This server stores it once the database is available.
     pub(super) stored: bool,
     /// Servers on which the change is in effect. Empty for a dry run.
     pub(super) confirmed_by: Vec<String>,
-    /// Servers that did not confirm the change within two seconds. They cannot be determined while the database is unavailable.
+    /// Servers that did not confirm the change within two seconds. They cannot be determined while
+    /// the database is unavailable.
     pub(super) unconfirmed: Vec<String>,
 }
 
@@ -159,7 +161,8 @@ pub(crate) async fn apply(
     let confirmation = mitigations
         .confirm(&entry, ops.host.http.max_wait() / 2)
         .await;
-    // The change is in effect without the standby, so its absence is reported instead of failing the request.
+    // The change is in effect without the standby, so its absence is reported instead of failing
+    // the request.
     let stored = confirmation.is_stored
         && tokio::time::timeout(ops.host.http.max_wait() / 4, barrier.wait())
             .await
@@ -173,7 +176,8 @@ pub(crate) async fn apply(
     })
 }
 
-/// Checks that an action pauses or resumes only queues of the caller, also by ending or replacing a mitigation.
+/// Checks that an action pauses or resumes only queues of the caller, also by ending or replacing a
+/// mitigation.
 fn require_queues(ops: &Ops, caller: &Caller, action: &Action) -> Result<(), Problem> {
     let (name, new) = match action {
         Action::Set(switch, value) => (None, Some(Effect::Switch(switch.clone(), *value))),

@@ -45,16 +45,19 @@ pub(crate) struct PersonView {
     email: String,
     #[schema(value_type = Role)]
     role: String,
-    /// Whether the person has a password; `false` until they set one with their invitation or reset link, and after their removal.
+    /// Whether the person has a password; `false` until they set one with their invitation or reset
+    /// link, and after their removal.
     has_password: bool,
     /// The account at the identity provider with which the person signs in.
     oidc_account: Option<Account>,
-    /// The provider's group that granted the role at the person's last successful sign-in; `null` for an invited person.
+    /// The provider's group that granted the role at the person's last successful sign-in; `null`
+    /// for an invited person.
     group: Option<String>,
     /// Time of the invitation.
     #[schema(value_type = String, format = DateTime)]
     created_at: Timestamp,
-    /// Sender of the invitation, as `person:ID` or `key:ID`; `null` for the command line and for a group.
+    /// Sender of the invitation, as `person:ID` or `key:ID`; `null` for the command line and for a
+    /// group.
     created_by: Option<String>,
     /// Time of removal.
     #[schema(value_type = Option<String>, format = DateTime)]
@@ -92,9 +95,11 @@ pub(crate) struct PersonPage {
 pub(crate) struct PersonDetails {
     #[serde(flatten)]
     pub(super) person: PersonView,
-    /// Valid API keys that the person created, directly or through other keys. At most 1,000 are listed.
+    /// Valid API keys that the person created, directly or through other keys. At most 1,000 are
+    /// listed.
     pub(super) valid_keys: Vec<KeyView>,
-    /// The people, schedules and webhooks that the person set up, either directly or with their API keys, even revoked ones.
+    /// The people, schedules and webhooks that the person set up, either directly or with their API
+    /// keys, even revoked ones.
     pub(super) creations: Vec<Creation>,
 }
 

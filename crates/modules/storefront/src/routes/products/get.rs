@@ -31,14 +31,15 @@ type Found = Cached<Option<Arc<CachedProduct>>>;
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct PageQuery {
-    /// Whether to read from the database, and to add `translations`, each variant's `markets` and, with `stock:read`, its `locations`.
-    /// Requires `catalog:write`
+    /// Whether to read from the database, and to add `translations`, each variant's `markets` and,
+    /// with `stock:read`, its `locations`. Requires `catalog:write`
     #[serde(default)]
     details: bool,
-    /// Key of a market. The page then has that market's prices and only the variants that are for sale there, without private fields
+    /// Key of a market. The page then has that market's prices and only the variants that are for
+    /// sale there, without private fields
     market: Option<String>,
-    /// A language tag such as `fr-CH`. The page then has translated texts and `labels`, without private fields. Each text falls back to
-    /// `fr`, and then to the original
+    /// A language tag such as `fr-CH`. The page then has translated texts and `labels`, without
+    /// private fields. Each text falls back to `fr`, and then to the original
     #[param(value_type = Option<String>)]
     locale: Option<LanguageTag>,
 }
@@ -47,12 +48,14 @@ impl QueryParameters for PageQuery {}
 
 /// Get a product
 ///
-/// The response has everything for a product page: variants, options, images, availability and breadcrumbs. Only callers with
-/// `catalog:write` get products that are not active, disabled variants, and private fields such as `cost`.
+/// The response has everything for a product page: variants, options, images, availability and
+/// breadcrumbs. Only callers with `catalog:write` get products that are not active, disabled
+/// variants, and private fields such as `cost`.
 ///
-/// The response may come from the server's cache, which reflects every change of the product that this server has acknowledged.
-/// `availability` follows the stock within moments. Send `Cache-Control: no-cache` to see everything that any server has committed. While
-/// the database is unavailable, the response may be stale, unless you send `Cache-Control: stale-if-error=0`.
+/// The response may come from the server's cache, which reflects every change of the product that
+/// this server has acknowledged. `availability` follows the stock within moments. Send
+/// `Cache-Control: no-cache` to see everything that any server has committed. While the database is
+/// unavailable, the response may be stale, unless you send `Cache-Control: stale-if-error=0`.
 #[utoipa::path(get, path = "/v1/products/{product}", tag = "catalog",
     params(
         ProductPath,
@@ -99,7 +102,8 @@ pub(crate) async fn get_product(
         .value
         .filter(|page| page.is_public || can_read_inactive(&caller))
         .ok_or(ProblemKind::NOT_FOUND)?;
-    // A stale page can be older than the requested slug, and would then redirect from the new slug to the old one.
+    // A stale page can be older than the requested slug, and would then redirect from the new slug
+    // to the old one.
     if has_moved(&product, &page) && !matches!(found.source, Source::Stale(_)) {
         return Ok(redirect(&page.slug, &query));
     }
@@ -137,7 +141,8 @@ async fn read(
     Ok(found)
 }
 
-/// Reads the shopper's page in a market or a locale, also for an editor. A product of which nothing is for sale in the market has none.
+/// Reads the shopper's page in a market or a locale, also for an editor. A product of which nothing
+/// is for sale in the market has none.
 pub(super) async fn read_view(
     storefront: &Storefront,
     caller: &Caller,
@@ -194,7 +199,8 @@ async fn read_cached(
         if known.is_some_and(|known| may_be_newer(&storefront.shop, known, revision)) {
             found = load(Freshness::Latest).await?;
         } else if !is_stale && page.is_some_and(|page| has_moved(product, page)) {
-            // The slug may be newer than the page. A server that is behind would then redirect from the new slug to the old one.
+            // The slug may be newer than the page. A server that is behind would then redirect from
+            // the new slug to the old one.
             found = load(Freshness::LatestOrStale).await?;
         }
     }
@@ -277,7 +283,8 @@ async fn load_by_id(
     }
 }
 
-/// Adds the source of a slug's id or of a market or a locale to a page. The response is a hit only if both are, and stale if either is.
+/// Adds the source of a slug's id or of a market or a locale to a page. The response is a hit only
+/// if both are, and stale if either is.
 fn with_lookup(lookup: Source, page: Found) -> Found {
     let source = match (lookup, page.source) {
         (Source::Stale(first), Source::Stale(second)) => Source::Stale(first.max(second)),
@@ -326,7 +333,8 @@ fn has_moved(product: &ProductRef, page: &CachedProduct) -> bool {
     matches!(product, ProductRef::Slug(slug) if *slug != page.slug)
 }
 
-/// The URL is relative, so that it also works behind a proxy with a prefix. Browsers must not keep it, because a product can take the slug.
+/// The URL is relative, so that it also works behind a proxy with a prefix. Browsers must not keep
+/// it, because a product can take the slug.
 fn redirect(slug: &str, query: &PageQuery) -> Response {
     // The market exists and the tag is valid, so neither needs escaping.
     let parameters = [

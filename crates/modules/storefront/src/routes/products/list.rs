@@ -31,8 +31,8 @@ pub(crate) struct ProductList {
     items: Vec<ListedProduct>,
     /// `cursor` for the next page; `null` on the last page.
     next_cursor: Option<String>,
-    /// Each `category`, `id`, `sku` and `slug` of the request that no product has, whatever the other filters. Only products with a
-    /// requested status that the caller may see count.
+    /// Each `category`, `id`, `sku` and `slug` of the request that no product has, whatever the
+    /// other filters. Only products with a requested status that the caller may see count.
     unmatched_filters: Vec<UnmatchedFilter>,
 }
 
@@ -87,8 +87,9 @@ pub(crate) struct ProductsQuery {
     #[serde(default)]
     #[param(inline)]
     sort: ProductOrder,
-    /// Whether to add each product's `private_attributes` and all its `variants`, with their `markets`, their availability and, with
-    /// `stock:read`, their `locations`. Requires `catalog:write`, and bypasses all caches
+    /// Whether to add each product's `private_attributes` and all its `variants`, with their
+    /// `markets`, their availability and, with `stock:read`, their `locations`. Requires
+    /// `catalog:write`, and bypasses all caches
     #[serde(default)]
     details: bool,
 }
@@ -126,13 +127,15 @@ fn sorted_set<T: Ord>(mut values: Vec<T>) -> Vec<T> {
 
 /// List products
 ///
-/// Repeat a filter to accept any of its values. A value that no product has is not an error. It matches nothing, and is named in
-/// `unmatched_filters`. To filter by text, attributes or price, use `GET /v1/search`.
+/// Repeat a filter to accept any of its values. A value that no product has is not an error. It
+/// matches nothing, and is named in `unmatched_filters`. To filter by text, attributes or price,
+/// use `GET /v1/search`.
 ///
-/// Pagination is stable: a product that does not change is returned exactly once, even if other products are written between two pages.
-/// With `sort=popular`, this holds until the order is recalculated, which happens every 10 minutes. A page ends early if its products are
-/// large. Callers without `catalog:write` see only active products, and their page may lack changes made in the last `cache.list_ms`,
-/// unless they send `Cache-Control: no-cache`.
+/// Pagination is stable: a product that does not change is returned exactly once, even if other
+/// products are written between two pages. With `sort=popular`, this holds until the order is
+/// recalculated, which happens every 10 minutes. A page ends early if its products are large.
+/// Callers without `catalog:write` see only active products, and their page may lack changes made
+/// in the last `cache.list_ms`, unless they send `Cache-Control: no-cache`.
 #[utoipa::path(get, path = "/v1/products", tag = "catalog",
     params(ProductsQuery),
     responses(
@@ -166,7 +169,8 @@ pub(crate) async fn list_products(
     cached_list(&storefront, &caller, &request, &key, load).await
 }
 
-/// Responds with a page that has private fields. It takes a slot like any other list, but no cache may contain it.
+/// Responds with a page that has private fields. It takes a slot like any other list, but no cache
+/// may contain it.
 async fn respond_with_details(
     storefront: &Storefront,
     caller: &Caller,
@@ -186,7 +190,8 @@ async fn respond_with_details(
     Ok(with_status(response.into_response(), Source::Bypassed))
 }
 
-/// Reads a page from the database. `reader` decides only about the fields; the query selects the products.
+/// Reads a page from the database. `reader` decides only about the fields; the query selects the
+/// products.
 async fn read_page(shop: Shop, query: ListQuery, reader: Reader) -> Result<Bytes, CatalogError> {
     let catalog = shop.catalog();
     let page = catalog.list(&query).await?;
@@ -236,7 +241,8 @@ async fn unmatched_filters(
     mut left: ListQuery,
     page: &[Product],
 ) -> Result<Vec<UnmatchedFilter>, CatalogError> {
-    // A product does not name the ancestors and slugs of its categories, so the page proves only a single category.
+    // A product does not name the ancestors and slugs of its categories, so the page proves only a
+    // single category.
     if left.categories.len() == 1 && !page.is_empty() {
         left.categories.clear();
     }

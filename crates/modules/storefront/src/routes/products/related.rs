@@ -32,7 +32,8 @@ pub(crate) struct RelatedProducts<'a> {
 
 /// List related products
 ///
-/// The list is empty if the product has no category, and while the search is unavailable, because a product page is useful without it.
+/// The list is empty if the product has no category, and while the search is unavailable, because a
+/// product page is useful without it.
 #[utoipa::path(get, path = "/v1/products/{product}/related", tag = "catalog",
     params(
         ProductPath,
@@ -76,7 +77,8 @@ pub(crate) async fn list_related_products(
         .value
         .filter(|page| page.is_public || can_read_inactive(&caller))
         .ok_or(ProblemKind::NOT_FOUND)?;
-    // A storefront that reloads its pages after `market.updated` or `locale.updated` would otherwise keep the old rate or labels.
+    // A storefront that reloads its pages after `market.updated` or `locale.updated` would
+    // otherwise keep the old rate or labels.
     let latest = if (view.market.is_some() || view.locale.is_some()) && request.freshness.is_some()
     {
         Latest::Preferred

@@ -13,9 +13,10 @@ use crate::problems::ViewProblems;
 
 /// Record a product view
 ///
-/// Send this request when a customer opens a product page. `GET` requests are not counted, because crawlers and caches would distort the
-/// numbers. `sort=popular` sorts products by their views. The response is sent once the view is stored, and a retry can count a view twice.
-/// While the switch `read-only` is on, the request succeeds but is not counted.
+/// Send this request when a customer opens a product page. `GET` requests are not counted, because
+/// crawlers and caches would distort the numbers. `sort=popular` sorts products by their views. The
+/// response is sent once the view is stored, and a retry can count a view twice. While the switch
+/// `read-only` is on, the request succeeds but is not counted.
 #[utoipa::path(post, path = "/v1/products/{product}/views", tag = "catalog",
     params(ProductPath),
     responses((status = 204, description = "Counted"), ViewProblems))]

@@ -23,7 +23,8 @@ impl QueryParameters for LanguageQuery {
     }
 }
 
-/// Checks that the locale exists. If it fell back like a search, a typo in its tag would replace the synonyms of another language.
+/// Checks that the locale exists. If it fell back like a search, a typo in its tag would replace
+/// the synonyms of another language.
 pub(super) async fn check_locale(
     storefront: &Storefront,
     locale: Option<&LanguageTag>,

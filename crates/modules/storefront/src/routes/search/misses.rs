@@ -35,8 +35,8 @@ impl QueryParameters for MissQuery {}
 
 /// List the searches that found nothing or lost a word
 ///
-/// Searches by callers without `catalog:write` appear within about five seconds. Nothing about the caller is stored, and a text is deleted
-/// 30 days after its last miss.
+/// Searches by callers without `catalog:write` appear within about five seconds. Nothing about the
+/// caller is stored, and a text is deleted 30 days after its last miss.
 #[utoipa::path(get, path = "/v1/search/misses", tag = "catalog", params(LanguageQuery),
     responses((status = 200, description = "The most frequent misses", body = SearchMissList), SearchMissProblems))]
 pub(crate) async fn list_search_misses(

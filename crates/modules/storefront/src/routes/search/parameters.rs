@@ -21,7 +21,8 @@ const DEFAULT_LIMIT: u32 = 24;
 const MAX_OFFSET: u32 = 1_000;
 /// Largest number of values of a filter that can be repeated.
 const MAX_VALUES: usize = 100;
-/// Largest number of `category` parameters. It is lower, because each one walks the tree of categories.
+/// Largest number of `category` parameters. It is lower, because each one walks the tree of
+/// categories.
 const MAX_CATEGORIES: usize = 20;
 const SORTS: [(&str, Sort); 10] = [
     ("name", Sort::Name),
@@ -112,13 +113,15 @@ impl SearchParameters {
         query.text = text
             .filter(|text: &String| !text.trim().is_empty())
             .unwrap_or_default();
-        // An editor gets the same results as a shopper, so that a storefront can be previewed, unless the search names statuses or SKUs.
+        // An editor gets the same results as a shopper, so that a storefront can be previewed,
+        // unless the search names statuses or SKUs.
         let is_back_office = is_editor && !(statuses.is_empty() && query.skus.is_empty());
         query.statuses = index_statuses(&statuses, is_back_office);
         query.public_status = is_back_office.then(|| Status::Active.to_string());
         query.includes_weak_matches = wanted.map_or(is_back_office, |kind| kind != Match::Strong);
         query.excludes_strong_matches = wanted == Some(Match::Weak);
-        // Each category has its own featured products, and there is no order between those of two categories.
+        // Each category has its own featured products, and there is no order between those of two
+        // categories.
         let has_one_category = query.categories.len() == 1;
         query.sort = match sort {
             Some(Sort::Featured) if !has_one_category => {
@@ -185,7 +188,8 @@ impl SearchParameters {
         Ok(())
     }
 
-    /// Adds the rule of a preview. Its conditions appear in `unmatched_filters` like parameters of their own.
+    /// Adds the rule of a preview. Its conditions appear in `unmatched_filters` like parameters of
+    /// their own.
     fn add_rule(&mut self, json: &str) -> Result<(), Problem> {
         let sent: CategoryRule =
             stanchion_kernel::json::from_slice(json.as_bytes()).map_err(|_| {

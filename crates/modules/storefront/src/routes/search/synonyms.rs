@@ -21,8 +21,8 @@ use crate::problems::{PutSynonymsProblems, SynonymsProblems};
 #[derive(Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Synonyms {
-    /// Up to 1,000 groups of 2 to 20 words or phrases with the same meaning. A phrase has at most 50 characters. Groups that share a phrase
-    /// can have 20 phrases together.
+    /// Up to 1,000 groups of 2 to 20 words or phrases with the same meaning. A phrase has at most
+    /// 50 characters. Groups that share a phrase can have 20 phrases together.
     #[schema(max_items = 1000, example = json!([["sofa", "couch"], ["hoodie", "hooded sweatshirt"]]))]
     groups: Vec<Vec<String>>,
 }
@@ -50,8 +50,8 @@ pub(crate) async fn get_synonyms(
 
 /// Replace the synonyms
 ///
-/// A search for any phrase of a group also finds the others. The change reaches all servers within a second. Send `If-Match` to avoid
-/// overwriting someone else's edit.
+/// A search for any phrase of a group also finds the others. The change reaches all servers within
+/// a second. Send `If-Match` to avoid overwriting someone else's edit.
 #[utoipa::path(put, path = "/v1/search/synonyms", tag = "catalog", params(LanguageQuery, OptionalIfMatch), request_body = Synonyms,
     responses(
         (status = 200, description = "The new synonyms", body = Synonyms,
@@ -87,7 +87,8 @@ fn resource(locale: Option<&LanguageTag>) -> String {
     }
 }
 
-/// Every valid body looks like this response. A typo still fails, because the only field is required.
+/// Every valid body looks like this response. A typo still fails, because the only field is
+/// required.
 pub(crate) fn response_shape() -> ResponseShape {
     ResponseShape::new::<Synonyms, Synonyms>(&["groups"])
 }

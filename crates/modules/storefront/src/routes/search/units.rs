@@ -1,4 +1,5 @@
-//! The quantities for `sort=stock`. No index contains them, so each page reads those of all SKUs, like a sorted list of stock levels.
+//! The quantities for `sort=stock`. No index contains them, so each page reads those of all SKUs,
+//! like a sorted list of stock levels.
 
 use stanchion_guard::Class;
 use stanchion_search::Units;
@@ -12,7 +13,8 @@ use crate::Storefront;
 const UNITS: &str = "SELECT sku, CASE WHEN components IS NULL THEN on_hand END AS units
     FROM stanchion_stock.stock WHERE on_hand > 0 OR components IS NOT NULL";
 
-/// Reads the units on hand for an editor who may see them. It takes the slot of a list, so that it does not hold up searches.
+/// Reads the units on hand for an editor who may see them. It takes the slot of a list, so that it
+/// does not hold up searches.
 pub(super) async fn read(storefront: &Storefront, caller: &Caller) -> Result<Units, Problem> {
     for scope in [Scope::CatalogWrite, Scope::StockRead] {
         if !caller.scopes.allows(scope) {

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use stanchion_search::FilterValue;
 use stanchion_shop::UnmatchedFilter;
 
-/// The names and values of a request's filters as they were sent, each with the value that the index looks up.
+/// The names and values of a request's filters as they were sent, each with the value that the
+/// index looks up.
 #[derive(Default)]
 pub(super) struct SentFilters(BTreeMap<(String, String), FilterValue>);
 

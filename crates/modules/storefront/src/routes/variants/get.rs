@@ -65,8 +65,8 @@ impl QueryParameters for VariantQuery {
 
 /// Get a variant
 ///
-/// Callers without `catalog:write` see only variants that are for sale, and no private fields. The response always comes from the database;
-/// a storefront should read the product, which is cached.
+/// Callers without `catalog:write` see only variants that are for sale, and no private fields. The
+/// response always comes from the database; a storefront should read the product, which is cached.
 #[utoipa::path(get, path = "/v1/variants/{id}", tag = "catalog",
     params(
         ("id" = stanchion_kernel::Uuid, Path, description = "Id of the variant"),

@@ -47,8 +47,8 @@ impl QueryParameters for VariantsQuery {}
 
 /// List variants
 ///
-/// Use it to find the variant of a SKU or a barcode. Callers without `catalog:write` see only variants that are for sale, and no private
-/// fields. The response always comes from the database.
+/// Use it to find the variant of a SKU or a barcode. Callers without `catalog:write` see only
+/// variants that are for sale, and no private fields. The response always comes from the database.
 #[utoipa::path(get, path = "/v1/variants", tag = "catalog",
     params(VariantsQuery),
     responses(

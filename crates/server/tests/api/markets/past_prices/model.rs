@@ -1,4 +1,5 @@
-//! A naive model of prices in markets. It keeps a copy of the whole shop after each change, and shares no code with the catalog.
+//! A naive model of prices in markets. It keeps a copy of the whole shop after each change, and
+//! shares no code with the catalog.
 
 use serde_json::{Value, json};
 

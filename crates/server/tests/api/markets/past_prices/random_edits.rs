@@ -1,4 +1,5 @@
-//! Compares pages, searches, availability and price histories with the [model](super::model), through random changes.
+//! Compares pages, searches, availability and price histories with the [model](super::model),
+//! through random changes.
 
 #![expect(clippy::print_stdout, reason = "a failed run shows its steps")]
 
@@ -26,7 +27,8 @@ on_both_databases! {
 
 /// The slug of each product, and the numbers of its variants.
 const PRODUCTS: [(&str, &[usize]); 2] = [("tent", &[0, 1]), ("lamp", &[2])];
-/// The usual rate of each market in thousandths. They give amounts of the same size, so that own and converted prices compete.
+/// The usual rate of each market in thousandths. They give amounts of the same size, so that own
+/// and converted prices compete.
 const RATES: [u64; 3] = [103_500, 940, 105];
 
 async fn random_changes_give_the_prices_of_a_naive_model(shop: Shop) {
@@ -83,7 +85,8 @@ impl Run {
             };
             run.save_market(market).await;
         }
-        // A sale on the first day has a partial prior price, which a short run rarely meets by chance.
+        // A sale on the first day has a partial prior price, which a short run rarely meets by
+        // chance.
         run.shop
             .patch(&run.variant_paths[0], json!({"sale": {"price": 1500}}))
             .await;
@@ -306,7 +309,8 @@ impl Run {
         .await;
     }
 
-    /// Waits until a part of the items' variants is as expected, and prints the results before that.
+    /// Waits until a part of the items' variants is as expected, and prints the results before
+    /// that.
     async fn wait_for_search(&self, query: &str, part: fn(&Value) -> Value, expected: Value) {
         let previous = RefCell::new(Value::Null);
         let agrees = async || {

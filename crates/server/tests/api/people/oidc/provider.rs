@@ -1,4 +1,5 @@
-//! A provider that responds with whatever a test wants, which a real one would not. The console's journeys use a real one.
+//! A provider that responds with whatever a test wants, which a real one would not. The console's
+//! journeys use a real one.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};

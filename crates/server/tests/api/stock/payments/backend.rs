@@ -12,7 +12,8 @@ use crate::world::{SOON, header};
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Recipe {
     Guide,
-    /// The guide of release 0.2, which opened a session in any state, and released the cart with the `ETag` of an expired session.
+    /// The guide of release 0.2, which opened a session in any state, and released the cart with
+    /// the `ETag` of an expired session.
     Release,
 }
 
@@ -203,7 +204,8 @@ impl<'a> Backend<'a> {
         };
     }
 
-    /// Follows the guide's table of errors. Returns whether the cart has become an order, now or earlier.
+    /// Follows the guide's table of errors. Returns whether the cart has become an order, now or
+    /// earlier.
     async fn confirm_or_release(&mut self, index: usize) -> bool {
         let mut etag = self.sessions[index].etag.clone();
         let mut response = self.step("confirm", &etag).await;

@@ -1,7 +1,7 @@
 //! Backends that refund an order as `docs/payments.md` says. Change both together.
 //!
-//! All of them watch the same order. A seed decides which events each one gets twice, late or never, when its workers overtake each
-//! other, and when it crashes in the middle of a refund.
+//! All of them watch the same order. A seed decides which events each one gets twice, late or
+//! never, when its workers overtake each other, and when it crashes in the middle of a refund.
 
 use std::collections::BTreeMap;
 
@@ -57,7 +57,8 @@ impl Backend {
         usize::try_from(self.dice.below(bound as u64)).unwrap()
     }
 
-    /// Half of the backends lose events. The others must be complete without reading their orders again.
+    /// Half of the backends lose events. The others must be complete without reading their orders
+    /// again.
     fn receive(&mut self, subject: &str) {
         if self.seed.is_multiple_of(2) && self.below(2) == 0 {
             self.has_gap = true;

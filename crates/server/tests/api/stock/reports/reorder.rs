@@ -1,4 +1,5 @@
-//! What returns, sold-out bundles and unsellable units do to the reorder list. Each shop has been open for 44 days, and orders for 45.
+//! What returns, sold-out bundles and unsellable units do to the reorder list. Each shop has been
+//! open for 44 days, and orders for 45.
 
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -19,7 +20,8 @@ on_both_databases! {
     units_at_a_dock_are_shown_and_not_subtracted
 }
 
-/// Opens a shop in which the day has just begun, so that a rate covers little more than 28 whole days.
+/// Opens a shop in which the day has just begun, so that a rate covers little more than 28 whole
+/// days.
 async fn early_shop(world: World) -> Shop {
     let shop = stock_shop(world).await;
     set_time_zone(&shop, &time_zone_at(0)).await;

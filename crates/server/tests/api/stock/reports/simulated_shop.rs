@@ -1,4 +1,5 @@
-//! Six weeks of a shop whose true demand is known. Customers who find a product sold out leave no trace.
+//! Six weeks of a shop whose true demand is known. Customers who find a product sold out leave no
+//! trace.
 
 use std::time::Duration;
 
@@ -16,11 +17,13 @@ const STEPS: u64 = 42 * STEPS_A_DAY;
 
 struct Article {
     sku: &'static str,
-    /// The largest demand in one step. All smaller ones, down to 1, are as likely. It is 0 for an article that sells only in a kit.
+    /// The largest demand in one step. All smaller ones, down to 1, are as likely. It is 0 for an
+    /// article that sells only in a kit.
     largest_demand: u64,
     /// The steps between two deliveries, and their units.
     delivery: (u64, i64),
-    /// The true demand for each day, with that for bundles, and without the units that can be sold again.
+    /// The true demand for each day, with that for bundles, and without the units that can be sold
+    /// again.
     daily_demand: f64,
 }
 
@@ -53,14 +56,16 @@ const ARTICLES: [Article; 8] = [
         delivery: (14, 50),
         daily_demand: 6.0,
     },
-    // Each step also has a customer who sends three back in good condition, and one who sends two back damaged.
+    // Each step also has a customer who sends three back in good condition, and one who sends two
+    // back damaged.
     Article {
         sku: "SHIRT",
         largest_demand: 3,
         delivery: (14, 70),
         daily_demand: 8.0,
     },
-    // Each step has a customer for two bikes, until the wheels run out after two weeks. One wheel is left.
+    // Each step has a customer for two bikes, until the wheels run out after two weeks. One wheel
+    // is left.
     Article {
         sku: "WHEEL",
         largest_demand: 0,

@@ -1,4 +1,5 @@
-//! The new features are used after an upgrade, and their data goes through a rollback and a second upgrade.
+//! The new features are used after an upgrade, and their data goes through a rollback and a second
+//! upgrade.
 //!
 //! The requests are in the scripts of `compatibility/rollback`.
 

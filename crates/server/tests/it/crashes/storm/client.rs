@@ -58,7 +58,8 @@ impl Client {
         choices[usize::try_from(self.dice.below(choices.len() as u64)).expect("an index")]
     }
 
-    /// Sends a change until it is decided. Returns `None` if it is refused with the problem `refusal`.
+    /// Sends a change until it is decided. Returns `None` if it is refused with the problem
+    /// `refusal`.
     async fn send(&mut self, route: (Method, &str), body: Value, refusal: &str) -> Option<Value> {
         self.sent += 1;
         let key = format!("{}-{}", self.number, self.sent);
@@ -68,7 +69,8 @@ impl Client {
         (!is_refused).then_some(response)
     }
 
-    /// Restocks a part that is running out. Regular deliveries would outgrow the sales, and no cart would be refused or backordered.
+    /// Restocks a part that is running out. Regular deliveries would outgrow the sales, and no cart
+    /// would be refused or backordered.
     async fn deliver(&mut self) {
         let (sku, _) = self.pick(&PARTS);
         let available = |location| self.storm.ledger().level(sku, location).units.available();
@@ -164,7 +166,8 @@ impl Client {
         }
     }
 
-    /// Counts its own SKU with an idempotency key, receives a unit, and sends the count again, which must not undo the delivery.
+    /// Counts its own SKU with an idempotency key, receives a unit, and sends the count again,
+    /// which must not undo the delivery.
     async fn repeat_count(&mut self) {
         let sku = own_sku(self.number);
         let on_hand = self.pick(&[3, 5, 8]);

@@ -17,7 +17,8 @@ pub(super) struct Ledger {
 #[derive(Debug, Default)]
 pub(super) struct Level {
     pub(super) units: Units,
-    /// The differences of counts without a response. These have no idempotency key, so each may or may not have been applied.
+    /// The differences of counts without a response. These have no idempotency key, so each may or
+    /// may not have been applied.
     pub(super) unknown: Vec<i64>,
 }
 

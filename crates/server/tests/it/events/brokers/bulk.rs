@@ -1,4 +1,5 @@
-//! A supplier's bulk of photos, from the broker to the galleries, with everything that can go wrong on the way.
+//! A supplier's bulk of photos, from the broker to the galleries, with everything that can go wrong
+//! on the way.
 
 use std::fs;
 use std::ops::Range;
@@ -80,7 +81,8 @@ fn source(name: &str, queue: &Queue, priority: u8) -> String {
     format!("[sources.{name}]\nurl = '{url}'\nformat = 's3'\npriority = {priority}\n")
 }
 
-/// Puts files into the inbox, announces them, and waits for their jobs. Returns the number of all files so far.
+/// Puts files into the inbox, announces them, and waits for their jobs. Returns the number of all
+/// files so far.
 async fn deliver(shop: &Deployment, queue: &Queue, numbers: Range<u16>) -> u16 {
     let files = numbers.end;
     let mut messages = Vec::new();
@@ -155,7 +157,8 @@ struct Progress {
 }
 
 impl Progress {
-    /// Also checks that the API reports exactly the files that have no image, and no more running jobs than the workers can start.
+    /// Also checks that the API reports exactly the files that have no image, and no more running
+    /// jobs than the workers can start.
     async fn read(shop: &Deployment, files: u16) -> Self {
         let earlier_images = count(shop, IMAGES);
         let priorities = shop.items("/v1/queues?queue=images").await;

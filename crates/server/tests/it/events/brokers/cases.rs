@@ -1,4 +1,5 @@
-//! Failures that other projects have shipped. The transports have theirs in `crates/domain/brokers/tests`.
+//! Failures that other projects have shipped. The transports have theirs in
+//! `crates/domain/brokers/tests`.
 
 use std::time::Duration;
 
@@ -17,7 +18,8 @@ const PUBLISH_BINARY: &str = r#"X = rabbit_misc:r(<<"/">>, exchange, <<>>),
     rabbit_queue_type:publish_at_most_once(X, Message)."#;
 const RAISE_ALARM: &str = "rabbit_alarm:set_alarm({{resource_limit, memory, node()}, []}).";
 
-/// Pauses a source, fills its queue and sends it a delayed job, beside a source with the URL `wrong`. Returns the stopped shop.
+/// Pauses a source, fills its queue and sends it a delayed job, beside a source with the URL
+/// `wrong`. Returns the stopped shop.
 pub(super) async fn a_source_obeys_its_operator(
     broker: &Broker,
     wrong: &str,
@@ -68,7 +70,8 @@ pub(super) async fn a_source_obeys_its_operator(
         status["backlog"] == 0 && status["lag_seconds"] == 0.0
     })
     .await;
-    // The backlog does not include held messages. RabbitMQ takes them back at the stop, and SQS counts them apart.
+    // The backlog does not include held messages. RabbitMQ takes them back at the stop, and SQS
+    // counts them apart.
     shop.server.stop().await;
     queue.has_backlog(0).await;
     if let Some(url) = queue.url.strip_prefix("sqs") {
@@ -125,7 +128,8 @@ pub(super) async fn a_restored_copy_takes_nothing(mut shop: Deployment, queue: &
     shop.jobs("queue=work&state=waiting", 4).await;
 }
 
-/// Only RabbitMQ accepts all of these messages. The events of their dead letters go to an exchange without bindings.
+/// Only RabbitMQ accepts all of these messages. The events of their dead letters go to an exchange
+/// without bindings.
 pub(super) async fn malformed_messages_become_dead_letters(broker: &Broker) {
     let queue = Queue::create(broker, "mixed").await;
     let unbound = broker.url("amq.topic").replace("queue", "exchange");

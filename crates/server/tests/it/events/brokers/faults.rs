@@ -1,7 +1,9 @@
-//! The fault suite of all brokers. Messages become jobs and events leave, while the server and the broker are killed once each.
-//! Meanwhile a webhook is created, changed and deleted through that server and a second one.
+//! The fault suite of all brokers. Messages become jobs and events leave, while the server and the
+//! broker are killed once each. Meanwhile a webhook is created, changed and deleted through that
+//! server and a second one.
 //!
-//! `cargo xtask soak brokers` sets `STANCHION_BROKER_MESSAGES`, which gives more rounds of pauses and cut connections.
+//! `cargo xtask soak brokers` sets `STANCHION_BROKER_MESSAGES`, which gives more rounds of pauses
+//! and cut connections.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -19,7 +21,8 @@ use crate::webhook::Webhook;
 /// Number of messages between two disturbances.
 const ROUND: u64 = 1_000;
 
-/// Runs the suite, in which at least `failed_commits` commits fail in a row. `own_cases` end before the broker is disturbed.
+/// Runs the suite, in which at least `failed_commits` commits fail in a row. `own_cases` end before
+/// the broker is disturbed.
 pub(super) async fn run(
     broker: &Broker,
     start: impl AsyncFn(&str) -> Deployment,
@@ -45,7 +48,8 @@ pub(super) async fn run(
     input.publish(first..half).await;
     tokio::join!(own_cases, commits_fail(&shop, failed_commits));
 
-    // The server dies with messages that it has not committed, and with events that the broker has not confirmed.
+    // The server dies with messages that it has not committed, and with events that the broker has
+    // not confirmed.
     broker.proxy().drop_bytes(Direction::ToServer);
     outcome.create_products(&shop, count / 40).await;
     // The error is saved together with the cursor.
@@ -55,7 +59,8 @@ pub(super) async fn run(
     shop.crash().await;
     broker.proxy().heal();
 
-    // The broker dies between a commit and its acknowledgement, and the copies arrive after their jobs have ended.
+    // The broker dies between a commit and its acknowledgement, and the copies arrive after their
+    // jobs have ended.
     input.publish(half..rest).await;
     commits_fail(&shop, 4).await;
     broker.sigkill().await;
@@ -93,7 +98,8 @@ pub(super) async fn run(
     shop
 }
 
-/// A webhook of the API. The second server has no brokers, so that all messages go through the server that is killed.
+/// A webhook of the API. The second server has no brokers, so that all messages go through the
+/// server that is killed.
 struct Partner {
     second: Server,
     old: Webhook,
@@ -120,7 +126,8 @@ impl Partner {
         self.second.put(Self::PATH, input).await;
     }
 
-    /// Checks that every product has reached one of the URLs, and that none does after the deletion.
+    /// Checks that every product has reached one of the URLs, and that none does after the
+    /// deletion.
     async fn delete(self, shop: &Deployment, outcome: &mut Outcome) {
         let missing = async || {
             let mut missing = outcome.products.clone();

@@ -11,10 +11,12 @@ use tokio::time::{MissedTickBehavior, interval};
 use crate::deployment::Deployment;
 use crate::process::DEADLINE;
 
-/// Limit of a wait. A webhook backs off for as long as its broker was away, and a restart can take a minute on a busy machine.
+/// Limit of a wait. A webhook backs off for as long as its broker was away, and a restart can take
+/// a minute on a busy machine.
 pub(super) const RECOVERY: Duration = Duration::from_secs(120);
 
-/// Repeats `read` until its result fulfills a condition. Unlike `eventually`, it costs little CPU time in a long wait, and shows the last result.
+/// Repeats `read` until its result fulfills a condition. Unlike `eventually`, it costs little CPU
+/// time in a long wait, and shows the last result.
 pub(super) async fn until<T: std::fmt::Debug>(
     name: &str,
     mut read: impl AsyncFnMut() -> T,
@@ -164,7 +166,8 @@ impl Deployment {
         serde_json::from_value(self.get(path).await["items"].take()).expect("items")
     }
 
-    /// Waits until the first metric whose line contains `series` has at least this value, and returns the value.
+    /// Waits until the first metric whose line contains `series` has at least this value, and
+    /// returns the value.
     pub(super) async fn metric(&self, series: &str, least: f64) -> f64 {
         let read = async || {
             let text = self.server.text("/metrics").await;
@@ -194,7 +197,8 @@ impl Deployment {
         }
     }
 
-    /// Makes every commit of a source fail, or ends that. Other writes still succeed, so a webhook can save its cursor.
+    /// Makes every commit of a source fail, or ends that. Other writes still succeed, so a webhook
+    /// can save its cursor.
     pub(super) async fn refuse_jobs(&self, refuses: bool) {
         let (postgres, sqlite) = if refuses {
             (

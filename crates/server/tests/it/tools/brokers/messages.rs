@@ -177,7 +177,8 @@ async fn slow_a_file_in_a_bucket_becomes_an_image_through_its_own_notification()
     assert_eq!(shop.get("/v1/jobs?state=dead").await["items"], json!([]));
 }
 
-/// Publishes to an SNS topic that a queue subscribes to with the default settings. The first order is published twice.
+/// Publishes to an SNS topic that a queue subscribes to with the default settings. The first order
+/// is published twice.
 const PUBLISH: &str = r#"
 import boto3, json
 sns, sqs = boto3.client('sns', 'us-east-1'), boto3.client('sqs', 'us-east-1')

@@ -122,7 +122,8 @@ impl Mirror {
         self.proxy.redirect(port.parse().expect("a port"));
     }
 
-    /// Waits until the request that `cause` provokes has reached the server, whose response then takes two seconds.
+    /// Waits until the request that `cause` provokes has reached the server, whose response then
+    /// takes two seconds.
     async fn delaying(&self, cause: impl Future) {
         let requests = || self.proxy.delivered_bytes(Direction::ToServer);
         let before = requests();

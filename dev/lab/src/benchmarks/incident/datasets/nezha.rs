@@ -1,6 +1,7 @@
 //! Layout of the Nezha data set (Yu et al., FSE 2023).
 //!
-//! Its directories contain a whole day with a fault every few minutes. With a known onset, only the rows near it are read.
+//! Its directories contain a whole day with a fault every few minutes. With a known onset, only the
+//! rows near it are read.
 
 use std::ops::Range;
 use std::path::Path;
@@ -15,7 +16,8 @@ const MINUTE: Micros = 60 * SECOND;
 /// Periods that are read, relative to the onset.
 const TRACES: Range<Micros> = -2 * MINUTE..3 * MINUTE;
 const METRICS: Range<Micros> = -30 * MINUTE..3 * MINUTE;
-/// Values of OTLP. The data set has no kinds of spans, and no severity beside the text of a log line.
+/// Values of OTLP. The data set has no kinds of spans, and no severity beside the text of a log
+/// line.
 const KIND_INTERNAL: u8 = 1;
 const SEVERITY_INFO: u8 = 9;
 const SEVERITY_WARN: u8 = 13;

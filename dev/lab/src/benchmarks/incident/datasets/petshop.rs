@@ -10,7 +10,8 @@ use super::{Micros, SECOND, Series, Telemetry, attributes, cell, nanos, number, 
 /// Half the interval between two rows. A row has the time of its interval's start.
 const HALF_INTERVAL: Micros = 150 * SECOND;
 
-/// Reads a directory of a scenario such as `low_traffic`: the request counts, the means of `symptoms`, and the call graph.
+/// Reads a directory of a scenario such as `low_traffic`: the request counts, the means of
+/// `symptoms`, and the call graph.
 pub(crate) fn read(
     scenario: &Path,
     directory: &str,
@@ -48,7 +49,8 @@ pub(crate) fn read(
             }
         }
     }
-    // The data set has no counts for its edges. A constant rate of one request per second says nothing about the fault.
+    // The data set has no counts for its edges. A constant rate of one request per second says
+    // nothing about the fault.
     for (client, server) in graph(&scenario.join("graph.csv"))? {
         let edge = attributes([("client", &client), ("server", &server)]);
         let point = |at: &Micros| json!({"attributes": edge, "timeUnixNano": nanos(*at), "asDouble": (at - times[0]) / SECOND});

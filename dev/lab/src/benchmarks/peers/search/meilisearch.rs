@@ -89,7 +89,8 @@ impl Meilisearch {
     }
 }
 
-/// Returns the document of a variant. As in our index, it has the product's attributes, its own, and its options.
+/// Returns the document of a variant. As in our index, it has the product's attributes, its own,
+/// and its options.
 fn document(product: &Value, variant: &Value) -> Value {
     let attributes: Map<String, Value> = [
         &product["attributes"],

@@ -1,4 +1,5 @@
-//! Vendure with its own Node.js and a loaded database. All three are slow to set up, so they are kept in `STANCHION_TOOLS`.
+//! Vendure with its own Node.js and a loaded database. All three are slow to set up, so they are
+//! kept in `STANCHION_TOOLS`.
 
 use std::fs;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};

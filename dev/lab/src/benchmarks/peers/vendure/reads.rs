@@ -1,4 +1,5 @@
-//! The same reads for both systems, and a client that checks each response. wrk would not do: GraphQL reports errors with status 200.
+//! The same reads for both systems, and a client that checks each response. wrk would not do:
+//! GraphQL reports errors with status 200.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -40,7 +41,8 @@ pub(super) struct Workload {
 pub(super) struct Read {
     request: Vec<u8>,
     expected: Expected,
-    /// The last correct response. An identical one is not parsed again, which leaves the CPUs to the servers.
+    /// The last correct response. An identical one is not parsed again, which leaves the CPUs to
+    /// the servers.
     verified: RefCell<Option<Vec<u8>>>,
 }
 
@@ -97,7 +99,8 @@ impl Workload {
         Ok(workload)
     }
 
-    /// Searches for types of products. Each system decides for itself which matches outside the name count.
+    /// Searches for types of products. Each system decides for itself which matches outside the
+    /// name count.
     pub(super) fn words(products: &[Product], key: &str) -> Self {
         let mut workload = Self::default();
         for word in WORDS {
@@ -198,8 +201,9 @@ impl Read {
     }
 }
 
-/// Sends random reads, with the clients spread over the servers, and returns the responses per second. Requests that are still running
-/// after `seconds` are awaited and counted, because dropping them would penalize the slower system.
+/// Sends random reads, with the clients spread over the servers, and returns the responses per
+/// second. Requests that are still running after `seconds` are awaited and counted, because
+/// dropping them would penalize the slower system.
 pub(super) async fn rate(servers: &[&str], reads: &[Read], seconds: u32) -> anyhow::Result<f64> {
     ensure!(!reads.is_empty(), "there is nothing to read");
     let duration = Duration::from_secs(seconds.into());

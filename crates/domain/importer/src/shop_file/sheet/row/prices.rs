@@ -12,7 +12,8 @@ use crate::shop_file::sheet::columns::PRICE;
 const MISSING_SALE_PRICE: &str = "is required for a sale with dates";
 
 impl SheetRow {
-    /// Adds the amounts and the sale that differ from the stored ones. Returns the kind of a warning.
+    /// Adds the amounts and the sale that differ from the stored ones. Returns the kind of a
+    /// warning.
     pub(super) fn set_prices(
         &self,
         patch: &mut Value,
@@ -47,7 +48,8 @@ impl SheetRow {
             };
         }
         let old_sale = current.and_then(|old| old.sale);
-        // A public export has no date columns and omits a sale that is not below the regular price, so its empty cell is not an edit.
+        // A public export has no date columns and omits a sale that is not below the regular price,
+        // so its empty cell is not an edit.
         let is_omitted = current.is_some_and(|old| {
             let highest = old.regular_price.max(regular.unwrap_or(0));
             old_sale.is_some_and(|sale| !sale.has_dates() && sale.price >= highest)
@@ -77,7 +79,8 @@ impl SheetRow {
         })
     }
 
-    /// Adds the fields of a market that differ from the stored ones. An empty price removes the variant's own, so it is converted again.
+    /// Adds the fields of a market that differ from the stored ones. An empty price removes the
+    /// variant's own, so it is converted again.
     pub(super) fn set_market(
         &self,
         change: &mut RowChange<'_>,

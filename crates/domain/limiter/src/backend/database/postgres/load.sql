@@ -1,6 +1,7 @@
--- Locks the buckets that exist, in the order of their ids. The clock is read after each lock, because a writer that held one may
--- have stored a later moment. The timeouts are set in the same statement, which costs less than one of their own.
--- A server that stops within the transaction keeps the locks until the second timeout.
+-- Locks the buckets that exist, in the order of their ids. The clock is read after each lock,
+-- because a writer that held one may have stored a later moment. The timeouts are set in the same
+-- statement, which costs less than one of their own. A server that stops within the transaction
+-- keeps the locks until the second timeout.
 WITH locked AS MATERIALIZED (
     SELECT id, state FROM stanchion_limiter.buckets
     WHERE id = ANY ($1) AND (

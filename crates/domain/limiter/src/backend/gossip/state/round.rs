@@ -12,7 +12,8 @@ pub(in crate::backend::gossip) const LINGER_ROUNDS: u32 = 10;
 pub(in crate::backend::gossip) struct Round {
     /// Counters by name; `None` deletes one.
     pub(in crate::backend::gossip) counters: Vec<(String, Option<String>)>,
-    /// Heartbeat. It is published last, so a node that has received it has received the other updates.
+    /// Heartbeat. It is published last, so a node that has received it has received the other
+    /// updates.
     pub(in crate::backend::gossip) heartbeat: String,
     /// Full buckets, which can be removed when no other node publishes a counter.
     pub(in crate::backend::gossip) idle: Vec<BucketId>,
@@ -83,7 +84,8 @@ impl State {
 }
 
 impl Entry {
-    /// Adds the changed counter to the round. Deletes the counter when the bucket was full for long enough.
+    /// Adds the changed counter to the round. Deletes the counter when the bucket was full for long
+    /// enough.
     fn publish(&mut self, id: &BucketId, round: &mut Round, now_us: u64) {
         self.recent = [self.recent[1], 0];
         if self.own != self.published

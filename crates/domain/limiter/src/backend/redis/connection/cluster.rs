@@ -20,7 +20,8 @@ use crate::backend::redis::script::{Script, failure, is_disabled, is_unknown};
 
 /// Attempts for a script while slots move to another node.
 const RETRIES: u32 = 4;
-/// Time for the client to replace a closed connection. It does not wait for the new connection between its own attempts.
+/// Time for the client to replace a closed connection. It does not wait for the new connection
+/// between its own attempts.
 const RECONNECT: Duration = Duration::from_millis(50);
 /// Keys with one slot in each quarter of the slots.
 const SPREAD_KEYS: [&str; 4] = ["0", "1", "2", "3"];
@@ -81,7 +82,8 @@ impl Cluster {
 
     /// Replaces the connections if their client has stopped.
     ///
-    /// The client of `redis` 1.8 can deadlock when it reads the slots during a reconnect. All its commands then time out for ever.
+    /// The client of `redis` 1.8 can deadlock when it reads the slots during a reconnect. All its
+    /// commands then time out for ever.
     async fn replace_if_stuck(&self) {
         let Ok(_one_at_a_time) = self.replacing.try_lock() else {
             return;
@@ -156,7 +158,8 @@ fn is_closed(error: &RedisError) -> bool {
     error.is_connection_dropped() || error.kind() == ErrorKind::ClusterConnectionNotFound
 }
 
-/// Whether `PING` times out for slots all over the cluster. A silent node affects only its own slots.
+/// Whether `PING` times out for slots all over the cluster. A silent node affects only its own
+/// slots.
 async fn is_stuck(connection: ClusterConnection) -> bool {
     let mut pings = FuturesUnordered::new();
     for key in SPREAD_KEYS {

@@ -70,7 +70,8 @@ impl Primary {
     pub(super) async fn run_script(&mut self, script_run: &ScriptRun) -> Responses {
         self.drop_if_closed(!script_run.is_repeatable).await;
         let responses = match self.run_once(script_run).await {
-            // The server did nothing, because it is not the primary. A new connection may find the primary.
+            // The server did nothing, because it is not the primary. A new connection may find the
+            // primary.
             Err(Missed::Redis(error)) if is_elsewhere(&error) => self.run_once(script_run).await,
             Err(Missed::NotSent(_)) if script_run.is_repeatable => self.run_once(script_run).await,
             responses => responses,
@@ -78,7 +79,8 @@ impl Primary {
         responses.map_err(Missed::error)
     }
 
-    /// Closes the connection after an error: the outcome of the command is unknown, and another server may be the primary.
+    /// Closes the connection after an error: the outcome of the command is unknown, and another
+    /// server may be the primary.
     async fn run_once(&mut self, script_run: &ScriptRun) -> Result<Vec<Value>, Missed> {
         let mut connection = self.take().await?;
         let commands = &script_run.commands;
@@ -102,7 +104,8 @@ impl Primary {
         Ok(responses)
     }
 
-    /// Tests the connection with `PING` if it was idle, or `always`, because the loss of a script leaves its outcome unknown.
+    /// Tests the connection with `PING` if it was idle, or `always`, because the loss of a script
+    /// leaves its outcome unknown.
     async fn drop_if_closed(&mut self, always: bool) {
         let now = self.clock.monotonic();
         let idle = now.saturating_sub(std::mem::replace(&mut self.last_use, now));
@@ -141,7 +144,8 @@ impl Primary {
         }
     }
 
-    /// Closes the connection if the server is no longer the primary, so that the next call looks it up again.
+    /// Closes the connection if the server is no longer the primary, so that the next call looks it
+    /// up again.
     pub(super) async fn settings(&mut self) -> Result<Vec<Settings>, LimiterError> {
         self.drop_if_closed(false).await;
         let mut connection = self.take().await.map_err(Missed::error)?;

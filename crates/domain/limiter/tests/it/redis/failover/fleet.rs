@@ -22,12 +22,14 @@ pub(crate) fn limit() -> Limit {
     Limit::new("faulty", Rate::per_second(200), 200).expect("a limit")
 }
 
-/// A limit whose exhausted bucket stays nearly empty during a test, so that a second burst is visible.
+/// A limit whose exhausted bucket stays nearly empty during a test, so that a second burst is
+/// visible.
 pub(super) fn slow() -> Limit {
     Limit::new("slow", Rate::per_second(1), 200).expect("a limit")
 }
 
-/// Sufficient quarantine with one replica. A disconnected primary with a maximum lag of 1 s stops writing earlier.
+/// Sufficient quarantine with one replica. A disconnected primary with a maximum lag of 1 s stops
+/// writing earlier.
 pub(super) const QUARANTINE: Duration = Duration::from_millis(3_700);
 
 /// Settings of Redis for exact limits, with a number of replicas.
@@ -71,7 +73,8 @@ pub(super) fn unfenced(place: RedisAddress) -> RedisConfig {
     }
 }
 
-/// Moves the start of the epoch so far back that all buckets are full. With `is_fenced`, a promotion starts a new epoch.
+/// Moves the start of the epoch so far back that all buckets are full. With `is_fenced`, a
+/// promotion starts a new epoch.
 pub(super) async fn fill(server: &Server, is_fenced: bool) {
     let info = server.command(&["INFO", "replication"]).await;
     let known = info
@@ -142,7 +145,8 @@ impl Fleet {
         .await;
     }
 
-    /// Waits until every server has read the settings of Redis, which do or do not guarantee the limit.
+    /// Waits until every server has read the settings of Redis, which do or do not guarantee the
+    /// limit.
     pub(super) async fn is_exact(&self, is_exact: bool) {
         for redis in &self.backends {
             eventually("the promise is known", DEADLINE, || async {
@@ -153,7 +157,8 @@ impl Fleet {
         }
     }
 
-    /// Lets a fault continue: for some time if the configuration is exact, and otherwise until the limit is clearly exceeded.
+    /// Lets a fault continue: for some time if the configuration is exact, and otherwise until the
+    /// limit is clearly exceeded.
     pub(super) async fn keeps_limit_during(&self, fault: &str, time: Duration, is_exact: bool) {
         if is_exact {
             return hold(fault, time).await;
@@ -164,7 +169,8 @@ impl Fleet {
         .await;
     }
 
-    /// Stops all clients, and returns the largest number of tokens beyond the limit in any time window.
+    /// Stops all clients, and returns the largest number of tokens beyond the limit in any time
+    /// window.
     pub(crate) async fn excess(mut self) -> u64 {
         self.clients.shutdown().await;
         let excess = self.history.excess(&self.limit);

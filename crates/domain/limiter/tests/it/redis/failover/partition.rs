@@ -5,7 +5,8 @@ use stanchion_testkit::{Direction, Proxy, Sentinels, SentinelsOptions};
 
 use super::fleet::{Fleet, Settings, at, fenced, fencing, limit, of, primary, replica, unfenced};
 
-/// Disconnects a primary and its clients from the replica and the Sentinels. Returns the tokens beyond the limit.
+/// Disconnects a primary and its clients from the replica and the Sentinels. Returns the tokens
+/// beyond the limit.
 pub(super) async fn partition(
     settings: Settings,
     config: fn(RedisAddress) -> RedisConfig,

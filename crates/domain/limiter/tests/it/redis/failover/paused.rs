@@ -1,6 +1,7 @@
 //! Servers that are suspended while they have leases, or while they wait for a response.
 //!
-//! Each server is a process: this test binary, which runs only the test `a_server`. In a normal run that test does nothing.
+//! Each server is a process: this test binary, which runs only the test `a_server`. In a normal run
+//! that test does nothing.
 
 use std::io::Write as _;
 use std::num::NonZeroU16;
@@ -113,8 +114,9 @@ async fn admits(running: &Running, more: usize) {
     .await;
 }
 
-/// Suspends one of two servers repeatedly, for longer than a lease and a response are valid. Returns the admissions of both when
-/// `is_done` accepts the number of suspensions and the admissions of the suspended server.
+/// Suspends one of two servers repeatedly, for longer than a lease and a response are valid.
+/// Returns the admissions of both when `is_done` accepts the number of suspensions and the
+/// admissions of the suspended server.
 async fn suspend(
     flag: Option<&str>,
     is_done: impl Fn(usize, &[Admission]) -> bool,
@@ -168,7 +170,8 @@ fn late(admissions: &[Admission]) -> usize {
 async fn a_response_that_arrives_during_a_suspension_admits_nothing() {
     let is_done = |suspensions, _: &[Admission]| suspensions == SUSPENSIONS;
     let (suspended, _) = suspend(None, is_done).await;
-    // A suspension can also happen just before the call or after the check of the response, which is rare.
+    // A suspension can also happen just before the call or after the check of the response, which
+    // is rare.
     assert!(late(&suspended) < SUSPENSIONS / 2);
 }
 

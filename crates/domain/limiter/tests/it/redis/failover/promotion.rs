@@ -76,7 +76,8 @@ async fn knows_the_epoch(replica: &Server) {
     .await;
 }
 
-/// Kills a primary with an exhausted bucket, and promotes its replica. `change` happens to the replica before.
+/// Kills a primary with an exhausted bucket, and promotes its replica. `change` happens to the
+/// replica before.
 async fn replace(
     (old, new): (Server, Server),
     is_fenced: bool,
@@ -99,7 +100,8 @@ async fn replace(
     fleet.excess().await
 }
 
-/// The clock of the new primary is an hour ahead, so the stored buckets seem to have filled for an hour.
+/// The clock of the new primary is an hour ahead, so the stored buckets seem to have filled for an
+/// hour.
 async fn clock_ahead(is_fenced: bool) -> u64 {
     let (mut settings, _) = configured(is_fenced);
     settings.push(("replica-read-only".to_owned(), "no".to_owned()));

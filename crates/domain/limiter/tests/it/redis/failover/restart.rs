@@ -6,7 +6,8 @@ use super::fleet::{
     Fleet, QUARANTINE, at, fenced, fencing, fill, limit, of, primary, replica, slow,
 };
 
-/// Kills a server with an exhausted bucket and starts it again. With `is_full`, its buckets are full then, which is wrong.
+/// Kills a server with an exhausted bucket and starts it again. With `is_full`, its buckets are
+/// full then, which is wrong.
 async fn restart(is_full: bool) -> u64 {
     let server = Server::start(RedisOptions::default()).await;
     fill(&server, true).await;

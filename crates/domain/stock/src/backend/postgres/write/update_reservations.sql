@@ -1,4 +1,5 @@
--- `ANY` allows only a lookup for each row. With `=`, a plan from the time when the table was small could read all of it.
+-- `ANY` allows only a lookup for each row. With `=`, a plan from the time when the table was small
+-- could read all of it.
 UPDATE stanchion_stock.reservations AS r
 SET state = c.state, lines = c.lines, locations = c.locations, version = c.version, held_version = c.held_version,
     expires_at = c.expires_at, confirmed_at = c.confirmed_at, settled_at = c.settled_at, confirmed_lines = c.confirmed_lines,

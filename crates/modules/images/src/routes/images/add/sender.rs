@@ -43,7 +43,8 @@ impl<'a> Sender<'a> {
         images.receive(&key, product, timed.boxed()).await
     }
 
-    /// Returns the problem for an upload that has taken `timeout`: 408 if the client has used most of it, otherwise 503.
+    /// Returns the problem for an upload that has taken `timeout`: 408 if the client has used most
+    /// of it, otherwise 503.
     pub(super) fn timed_out(&mut self, timeout: Duration) -> Problem {
         self.record(false);
         if self.waited > timeout / 2 {

@@ -1,9 +1,11 @@
 //! The idempotency key of a stream of counts.
 //!
-//! A warehouse reports 12 tents and misses the response. Then 5 tents ship, and the warehouse sends the report again, which must not bring
-//! them back. No stored response can prevent that, because a stream is applied in many transactions and may break off between them.
-//! Instead, we store the time of the first attempt before any count is applied, and every attempt counts as of that time. The lines that
-//! were applied before are then superseded, and the others are applied with the movements since.
+//! A warehouse reports 12 tents and misses the response. Then 5 tents ship, and the warehouse sends
+//! the report again, which must not bring them back. No stored response can prevent that, because a
+//! stream is applied in many transactions and may break off between them. Instead, we store the
+//! time of the first attempt before any count is applied, and every attempt counts as of that time.
+//! The lines that were applied before are then superseded, and the others are applied with the
+//! movements since.
 
 use std::time::Duration;
 
@@ -19,7 +21,8 @@ use tokio::io::{AsyncRead, AsyncReadExt as _};
 
 use crate::Inventory;
 
-/// Length of the start of a body that must be the same in a retry. It is kept in memory, and has room for several thousand counts.
+/// Length of the start of a body that must be the same in a retry. It is kept in memory, and has
+/// room for several thousand counts.
 const COMPARED_BYTES: u64 = 256 * 1024;
 
 /// Time at which the first request with an idempotency key arrived, by the database's clock.
@@ -27,7 +30,8 @@ const COMPARED_BYTES: u64 = 256 * 1024;
 pub(super) struct FirstAttempt(Timestamp);
 
 impl FirstAttempt {
-    /// Looks up the request's idempotency key, and stores it if it is new. Also returns the bytes that were read from `body` for this.
+    /// Looks up the request's idempotency key, and stores it if it is new. Also returns the bytes
+    /// that were read from `body` for this.
     pub(super) async fn find(
         inventory: &Inventory,
         caller: &Caller,
@@ -54,7 +58,8 @@ impl FirstAttempt {
         Ok((Some(Self(Timestamp::from_micros(micros))), start))
     }
 
-    /// Returns the time of a line without `counted_at`. Each line has its own, or the first count of a SKU would supersede the next.
+    /// Returns the time of a line without `counted_at`. Each line has its own, or the first count
+    /// of a SKU would supersede the next.
     pub(super) fn time_of_line(self, number: u64) -> Timestamp {
         self.0.saturating_add(Duration::from_micros(number))
     }

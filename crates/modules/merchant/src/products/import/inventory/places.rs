@@ -13,7 +13,8 @@ pub(super) struct Places {
     /// `None` in a dry run.
     writer: Option<Sales>,
     locations: Vec<Location>,
-    /// The name of each location in the first file that listed it, by code. The merchant may have renamed it since.
+    /// The name of each location in the first file that listed it, by code. The merchant may have
+    /// renamed it since.
     imported: HashMap<String, String>,
     /// The names in the file.
     names: BTreeSet<String>,
@@ -22,8 +23,8 @@ pub(super) struct Places {
 }
 
 impl Places {
-    /// Reads the locations. If `default_name` says which of the file's locations is `default`, it gets that name, so that later imports
-    /// recognize it without the option.
+    /// Reads the locations. If `default_name` says which of the file's locations is `default`, it
+    /// gets that name, so that later imports recognize it without the option.
     pub(super) async fn read(
         target: &Target,
         names: &BTreeSet<String>,
@@ -84,7 +85,8 @@ impl Places {
 
     /// Returns the code of the location with a name.
     pub(super) fn find(&self, name: &str, stock: &StockRow) -> Option<&str> {
-        // An earlier import may have created a location with the name that `default` has now. A SKU that was there stays there.
+        // An earlier import may have created a location with the name that `default` has now. A SKU
+        // that was there stays there.
         let rank = |location: &&Location| {
             let is_default = location.code == DEFAULT_LOCATION;
             (!is_default && stock.was_stocked(&location.code), is_default)
@@ -112,7 +114,8 @@ impl Places {
             .collect()
     }
 
-    /// Finds or creates the location with a name, and returns its code; `None` if there is no room for it.
+    /// Finds or creates the location with a name, and returns its code; `None` if there is no room
+    /// for it.
     pub(super) async fn open(
         &mut self,
         name: &str,
@@ -140,8 +143,8 @@ impl Places {
         Ok(Some(code))
     }
 
-    /// Finds or creates the location for the unavailable units of the one with `code`. Returns `false` if it has been made sellable, or
-    /// would take the room of one of the file's locations.
+    /// Finds or creates the location for the unavailable units of the one with `code`. Returns
+    /// `false` if it has been made sellable, or would take the room of one of the file's locations.
     pub(super) async fn open_unavailable(
         &mut self,
         code: &str,
@@ -199,7 +202,8 @@ impl Places {
         Ok(())
     }
 
-    /// Whether a name of the file stands for a location. While the file lists its imported name, no other name does.
+    /// Whether a name of the file stands for a location. While the file lists its imported name, no
+    /// other name does.
     fn is_named(&self, location: &Location, name: &str) -> bool {
         let is_listed = |imported: &str| self.names.iter().any(|listed| is_same(listed, imported));
         match self.imported.get(&location.code) {
@@ -212,7 +216,8 @@ impl Places {
     }
 }
 
-/// Returns the code of the location that keeps the unavailable units of another one. Unlike a name, it survives a rename.
+/// Returns the code of the location that keeps the unavailable units of another one. Unlike a name,
+/// it survives a rename.
 pub(super) fn unavailable_code(code: &str) -> String {
     let own = format!("{code}-unavailable");
     if Location::is_code(&own) {

@@ -27,7 +27,8 @@ impl Client {
         }
     }
 
-    /// Sends a request about a reservation, and checks its lines. Returns `None` if there are too few units.
+    /// Sends a request about a reservation, and checks its lines. Returns `None` if there are too
+    /// few units.
     async fn request(&mut self, route: (Method, &str), body: Value) -> Option<Reservation> {
         let Some(response) = self.send(route, body, "insufficient-stock").await else {
             self.storm.ledger().note("refusal");
@@ -42,7 +43,8 @@ impl Client {
         Some(reservation)
     }
 
-    /// Sends an action, or a `PATCH` if it is empty, and books the difference. Retries must not make it more than one change.
+    /// Sends an action, or a `PATCH` if it is empty, and books the difference. Retries must not
+    /// make it more than one change.
     async fn step(&mut self, old: &Reservation, action: &str, body: Value) -> Option<Reservation> {
         let method = if action.is_empty() {
             Method::PATCH
@@ -159,7 +161,8 @@ impl Client {
 
     /// Ships one unit or everything, from one location or from any.
     ///
-    /// A named line ships even from an empty shelf, and its response does not say so. So only lines that are never short are named.
+    /// A named line ships even from an empty shelf, and its response does not say so. So only lines
+    /// that are never short are named.
     async fn ship(&mut self, order: &Reservation) {
         let can_be_named = |line: &&HeldLine| {
             line.fulfilled < line.quantity
@@ -208,7 +211,8 @@ fn quantities(reservation: &Reservation) -> Vec<(&str, i64)> {
     lines.map(|line| (&*line.sku, line.quantity)).collect()
 }
 
-/// Checks that a line has all its units, and its unshipped ones at permitted locations. Returns the events that it shows.
+/// Checks that a line has all its units, and its unshipped ones at permitted locations. Returns the
+/// events that it shows.
 fn check_line(line: &HeldLine, locations: &[String]) -> Vec<&'static str> {
     let mut events = Vec::new();
     if KITS.contains(&&*line.sku) {
