@@ -19,6 +19,7 @@ use self::checked::{read, save};
 
 const SHOPIFY: &str = include_str!("shop_files/shopify.EUR.csv");
 const WOOCOMMERCE: &str = include_str!("shop_files/woocommerce.USD.csv");
+const GUIDE: &str = include_str!("../../../../../docs/moving.md");
 
 /// Imports drafts into a catalog, and returns each plan with the product that it has written.
 fn import(catalog: &mut Vec<Product>, drafts: &[ShopProduct]) -> Vec<(Plan, Option<Product>)> {
@@ -128,6 +129,11 @@ fn each_file_has_the_expected_result() {
     for line in include_str!("../../src/shop_file/warnings.txt").lines() {
         let (kind, message) = line.split_once(": ").unwrap();
         assert!(all.contains(message), "no file has the warning {kind}");
+        assert!(GUIDE.contains(&format!("`{kind}`")), "{kind}");
+    }
+    for line in include_str!("../../src/import/warnings.txt").lines() {
+        let (kind, _) = line.split_once(": ").unwrap();
+        assert!(GUIDE.contains(&format!("`{kind}`")), "{kind}");
     }
 }
 
