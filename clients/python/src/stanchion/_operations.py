@@ -1253,7 +1253,7 @@ class Operations(Transport):
     def delete_product(self, product: str, *, if_match: str, **options: Unpack[RequestOptions]) -> None:
         """Delete a product (`DELETE /v1/products/{product}`).
 
-        Deletes it with all its variants and images. `If-Match` must name its present `version`, so that nobody deletes what they
+        Deletes it with all its variants and images. `If-Match` must name its current `version`, so that nobody deletes what they
         have not seen. The slug and the SKUs can be used again. The stock is written off, so a product that has units at any location
         also requires the scope `stock:write`. A product cannot be deleted while a variant is in a cart, in an unshipped order or in
         a bundle of another product.
@@ -3913,7 +3913,7 @@ class AsyncOperations(AsyncTransport):
     async def delete_product(self, product: str, *, if_match: str, **options: Unpack[RequestOptions]) -> None:
         """Delete a product (`DELETE /v1/products/{product}`).
 
-        Deletes it with all its variants and images. `If-Match` must name its present `version`, so that nobody deletes what they
+        Deletes it with all its variants and images. `If-Match` must name its current `version`, so that nobody deletes what they
         have not seen. The slug and the SKUs can be used again. The stock is written off, so a product that has units at any location
         also requires the scope `stock:write`. A product cannot be deleted while a variant is in a cart, in an unshipped order or in
         a bundle of another product.

@@ -64,9 +64,10 @@ class ActionWarning(TypedDict):
 
     kind: str
     """
-    `zero_price`, `removed_sale`, `raised_price` for a sale that makes shoppers pay more at once, or `price_jump` for a price that more
-    than doubles or falls by more than half. An undo warns only of a `kept_sale`, which is newer than the price that is undone, or less
-    than half of the restored one.
+    `zero_price`, `removed_sale`, `raised_price` for a sale that makes shoppers pay more at
+    once, or `price_jump` for a price that more than doubles or falls by more than half. An undo
+    warns only of a `kept_sale`, which is newer than the price that is undone, or less than half
+    of the restored one.
     """
     message: str
     """
@@ -105,12 +106,13 @@ class Activity(TypedDict):
     """
     p95_ms: NotRequired[float | None]
     """
-    95th percentile latency of the slowest route, accurate to within 19%; `null` if there were no requests. A percentile over all
-    requests would hide a slow route among the cached reads.
+    95th percentile latency of the slowest route, accurate to within 19%; `null` if there were
+    no requests. A percentile over all requests would hide a slow route among the cached reads.
     """
     cache_hit_ratio: NotRequired[float | None]
     """
-    Share of single-product reads that were not cache misses, from 0 to 1; `null` if there were no reads.
+    Share of single-product reads that were not cache misses, from 0 to 1; `null` if there were
+    no reads.
     """
     queue_depth: NotRequired[float | None]
     """
@@ -118,7 +120,8 @@ class Activity(TypedDict):
     """
     cpu_used_ratio: NotRequired[float | None]
     """
-    Share of its CPU cores that the busiest server has used, from 0 to 1; `null` if it was not measured. It is 0 outside Linux.
+    Share of its CPU cores that the busiest server has used, from 0 to 1; `null` if it was not
+    measured. It is 0 outside Linux.
     """
     memory_bytes: NotRequired[float | None]
     """
@@ -126,7 +129,8 @@ class Activity(TypedDict):
     """
     statement_ms: NotRequired[float | None]
     """
-    Mean duration of the slowest SQL statement; `null` if none has run. A mean over all statements would hide it.
+    Mean duration of the slowest SQL statement; `null` if none has run. A mean over all
+    statements would hide it.
     """
 
 
@@ -149,8 +153,9 @@ class AdjustmentInput(TypedDict):
     """
     occurred_at: NotRequired[str | None]
     """
-    Time at which the units arrived or left; by default now. It must not be in the future. A location that was counted at or after this
-    time keeps its `on_hand`, because the count has already seen the change.
+    Time at which the units arrived or left; by default now. It must not be in the future. A
+    location that was counted at or after this time keeps its `on_hand`, because the count has
+    already seen the change.
     """
 
 
@@ -165,7 +170,8 @@ class AlertInput(TypedDict):
     """
     labels: dict[str, str]
     """
-    Labels. The service is taken from `service_name`, `service` or `job`, and defaults to this server's service.
+    Labels. The service is taken from `service_name`, `service` or `job`, and defaults to this
+    server's service.
     """
     startsAt: str
     """
@@ -252,7 +258,8 @@ class Allocation(TypedDict):
 
 Attributes: TypeAlias = dict[str, Any]
 """
-Properties of a product or a variant, sorted by name. A value is a string, a number, a boolean, or an array of up to 64 of these.
+Properties of a product or a variant, sorted by name. A value is a string, a number, a boolean,
+or an array of up to 64 of these.
 """
 
 
@@ -275,7 +282,8 @@ class AuditEntry(TypedDict):
     """
     actor: str
     """
-    Who has done it: `person:ID`, `key:ID`, `token:SUBJECT`, `command-line`, `investigator` or `server`.
+    Who has done it: `person:ID`, `key:ID`, `token:SUBJECT`, `command-line`, `investigator` or
+    `server`.
     """
     actor_name: NotRequired[str | None]
     """
@@ -316,8 +324,8 @@ class AuditEntryPage(TypedDict):
 
 Availability: TypeAlias = Literal["sold_out", "backorder", "low", "in_stock"]
 """
-Stock level of a SKU as shoppers see it, without counts. The safety stock does not count as available. The values
-are ordered from worst to best.
+Stock level of a SKU as shoppers see it, without counts. The safety stock does not count as
+available. The values are ordered from worst to best.
 """
 
 
@@ -457,7 +465,8 @@ CauseKind: TypeAlias = Literal[
     "database-down",
 ]
 """
-Kind of a finding. Those from `traffic-drop` to `repeated-calls` only say what was observed. The others name a measured cause.
+Kind of a finding. Those from `traffic-drop` to `repeated-calls` only say what was observed. The
+others name a measured cause.
 """
 
 
@@ -509,13 +518,13 @@ class Check(TypedDict):
     """
     postpaid: NotRequired[bool]
     """
-    Whether the cost has already been incurred. If so, the tokens are always taken, even if the bucket goes below zero, and the call is
-    allowed if the bucket had a token before.
+    Whether the cost has already been incurred. If so, the tokens are always taken, even if the
+    bucket goes below zero, and the call is allowed if the bucket had a token before.
     """
     receipt: NotRequired[bool]
     """
-    Whether to add a `receipt` to the decision, with which you can give the tokens back within a minute. Requires a durable limit or a
-    quota, and cannot be combined with `postpaid`.
+    Whether to add a `receipt` to the decision, with which you can give the tokens back within a
+    minute. Requires a durable limit or a quota, and cannot be combined with `postpaid`.
     """
 
 
@@ -538,13 +547,13 @@ class CheckInput(TypedDict):
     """
     postpaid: NotRequired[bool]
     """
-    Whether the cost has already been incurred. If so, the tokens are always taken, even if the bucket goes below zero, and the call is
-    allowed if the bucket had a token before.
+    Whether the cost has already been incurred. If so, the tokens are always taken, even if the
+    bucket goes below zero, and the call is allowed if the bucket had a token before.
     """
     receipt: NotRequired[bool]
     """
-    Whether to add a `receipt` to the decision, with which you can give the tokens back within a minute. Requires a durable limit or a
-    quota, and cannot be combined with `postpaid`.
+    Whether to add a `receipt` to the decision, with which you can give the tokens back within a
+    minute. Requires a durable limit or a quota, and cannot be combined with `postpaid`.
     """
     checks: NotRequired[list[Check] | None]
     """
@@ -562,7 +571,8 @@ class ClaimedJob(TypedDict):
 
     id: str
     """
-    Id of the job. It is the same for all attempts, so it can be used as an idempotency key for other services.
+    Id of the job. It is the same for all attempts, so it can be used as an idempotency key for
+    other services.
     """
     attempt: int
     """
@@ -595,11 +605,13 @@ class ClaimedJob(TypedDict):
     """
     timeout_seconds: float
     """
-    Maximum duration of the attempt. A later heartbeat ends the attempt as a timeout, unless it keeps a concurrency key.
+    Maximum duration of the attempt. A later heartbeat ends the attempt as a timeout, unless it
+    keeps a concurrency key.
     """
     can_keep_key: NotRequired[bool]
     """
-    `true` if the job has a concurrency key, which heartbeats can keep beyond the timeout with `keep_key`. Otherwise it is absent.
+    `true` if the job has a concurrency key, which heartbeats can keep beyond the timeout with
+    `keep_key`. Otherwise it is absent.
     """
     lease_seconds: float
     """
@@ -724,16 +736,19 @@ class ConcurrencyInput(TypedDict):
     """
     Limit for the jobs with one key that run at the same time in a queue, across all workers.
 
-    Jobs get a place in the order in which they become due, and keep it until they are completed, dead or cancelled.
+    Jobs get a slot in the order in which they become due, and keep it until they are completed,
+    dead or cancelled.
     """
 
     key: str
     """
-    Key of at most 255 bytes, without control characters. It applies to all kinds of jobs in the queue.
+    Key of at most 255 bytes, without control characters. It applies to all kinds of jobs in the
+    queue.
     """
     max: NotRequired[int | None]
     """
-    Number of jobs with this key that may run at once; default 1. If the jobs of a key disagree, the oldest one counts.
+    Number of jobs with this key that may run at once; default 1. If the jobs of a key disagree,
+    the oldest one counts.
     """
 
 
@@ -825,6 +840,17 @@ class CurrentKey(TypedDict):
     """
 
 
+class CurrentStock(TypedDict):
+    """
+    Current stock that differs from a count's expected quantity.
+    """
+
+    on_hand: int
+    """
+    Units on hand.
+    """
+
+
 class DailySales(TypedDict):
     """
     The sales of one day.
@@ -836,7 +862,8 @@ class DailySales(TypedDict):
     """
     sold: int
     """
-    Units that were confirmed on this day, without those that have been canceled since. A bundle is one unit.
+    Units that were confirmed on this day, without those that have been canceled since. A bundle
+    is one unit.
     """
     returned: int
     """
@@ -879,7 +906,8 @@ class DeliveryAttempt(TypedDict):
     """
     response: NotRequired[str | None]
     """
-    The first 500 characters of the response. Always `null` for a webhook from the configuration, or with custom headers.
+    The first 500 characters of the response. Always `null` for a webhook from the
+    configuration, or with custom headers.
     """
 
 
@@ -1072,7 +1100,8 @@ class FacetValue(TypedDict):
 
     value: str
     """
-    Value for the parameter `attribute` or `category`. Of several spellings such as `L` and `l`, it is the most common one.
+    Value for the parameter `attribute` or `category`. Of several spellings such as `L` and `l`,
+    it is the most common one.
     """
     label: NotRequired[str]
     """
@@ -1127,7 +1156,8 @@ class FailedEvent(TypedDict):
     """
     retry_at: NotRequired[str | None]
     """
-    Time of the next attempt; `null` if the automatic retries have ended. Resume the webhook to send it again.
+    Time of the next attempt; `null` if the automatic retries have ended. Resume the webhook to
+    send it again.
     """
 
 
@@ -1161,7 +1191,8 @@ class FailureGroup(TypedDict):
     """
     message: str
     """
-    One of the messages, without secrets and at most 200 bytes long; empty if the telemetry has none.
+    One of the messages, without secrets and at most 200 bytes long; empty if the telemetry has
+    none.
     """
     before: int
     """
@@ -1202,20 +1233,23 @@ How a limit decides while its buckets are unavailable.
 
 class FieldChange(TypedDict):
     """
-    A field that an import would change. A value of more than 160 characters is shortened to the text around its first difference.
+    A field that an import would change. A value of more than 160 characters is shortened to the
+    text around its first difference.
     """
 
     field: str
     """
-    A field of the product or the variant, `sale/price`, `sale/starts_at`, `sale/ends_at`, `options/NAME`, `attributes/NAME`,
-    `private_attributes/NAME`, `quantity`, `quantity/LOCATION`, or `confirmed` for the units in unshipped orders. The variant's own
-    description and attributes have the prefix `variant/`, and its fields in a market `markets/KEY/`. A variant whose new `sku` is
-    `null` would be removed. Translated texts and their `outdated` have the prefix `translations/TAG/`.
+    A field of the product or the variant, `sale/price`, `sale/starts_at`, `sale/ends_at`,
+    `options/NAME`, `attributes/NAME`, `private_attributes/NAME`, `quantity`,
+    `quantity/LOCATION`, or `confirmed` for the units in unshipped orders. The variant's own
+    description and attributes have the prefix `variant/`, and its fields in a market
+    `markets/KEY/`. A variant whose new `sku` is `null` would be removed. Translated texts and
+    their `outdated` have the prefix `translations/TAG/`.
     """
     old: Any
     """
-    Current value; `null` if there is none. `regular_price`, `sale/price` and `cost` are objects with `amount`, `decimal` and
-    `currency`.
+    Current value; `null` if there is none. `regular_price`, `sale/price` and `cost` are objects
+    with `amount`, `decimal` and `currency`.
     """
     new: Any
     """
@@ -1230,9 +1264,9 @@ class FieldDiff(TypedDict):
 
     field: str
     """
-    Name of the field, `attributes.NAME`, `private_attributes.NAME`, `markets.KEY.FIELD`, `translations.TAG.FIELD`, `images`, or
-    `variant` for an added or removed variant. A translation's value has its `text`, a description's `html`, and a hash of the
-    `original`.
+    Name of the field, `attributes.NAME`, `private_attributes.NAME`, `markets.KEY.FIELD`,
+    `translations.TAG.FIELD`, `images`, or `variant` for an added or removed variant. A
+    translation's value has its `text`, a description's `html`, and a hash of the `original`.
     """
     variant_id: NotRequired[str]
     """
@@ -1316,7 +1350,8 @@ class FormerSku(TypedDict):
     """
     cursor: str
     """
-    Value of `cursor` for the movements of that SKU, which skips those of any variant that has taken it since.
+    Value of `cursor` for the movements of that SKU, which skips those of any variant that has
+    taken it since.
     """
 
 
@@ -1401,12 +1436,13 @@ class GuardResult(TypedDict):
     """
     affected_requests: NotRequired[int | None]
     """
-    When starting a mitigation: the number of requests to this server in the last 60 seconds that it would have affected.
+    When starting a mitigation: the number of requests to this server in the last 60 seconds
+    that it would have affected.
     """
     stored: bool
     """
-    Whether the change is stored in the database, including its synchronous standby. If not, send it to each server yourself. This
-    server stores it once the database is available.
+    Whether the change is stored in the database, including its synchronous standby. If not,
+    send it to each server yourself. This server stores it once the database is available.
     """
     confirmed_by: list[str]
     """
@@ -1414,7 +1450,8 @@ class GuardResult(TypedDict):
     """
     unconfirmed: list[str]
     """
-    Servers that did not confirm the change within two seconds. They cannot be determined while the database is unavailable.
+    Servers that did not confirm the change within two seconds. They cannot be determined while
+    the database is unavailable.
     """
 
 
@@ -1425,7 +1462,8 @@ class HeartbeatResult(TypedDict):
 
     cancel_requested: bool
     """
-    Whether the job is to be cancelled. If so, stop it and send `fail` with the reason `given_back`.
+    Whether the job is to be cancelled. If so, stop it and send `fail` with the reason
+    `given_back`.
     """
 
 
@@ -1436,21 +1474,24 @@ class HeldLine(TypedDict):
 
     sku: str
     """
-    The SKU. Once the reservation is confirmed, it follows a change of the product's SKU.
+    The SKU. If the product gets a new SKU after the reservation is confirmed, this shows the
+    new one.
     """
     quantity: int
     """
-    Number of units, including shipped ones. For a component, this is the total for all bundles in its line.
+    Number of units, including shipped ones. For a component, this is the total for all bundles
+    in its line.
     """
     counted: bool
     """
-    Whether the line holds units. A line of an untracked SKU holds none, until the SKU is tracked and the line is paid for. A bundle
-    holds units if one of its components does.
+    Whether the line reserves stock. It is `false` for an untracked SKU, unless tracking is
+    turned on and the line is paid for. For a bundle, it is `true` if any component reserves
+    stock.
     """
     backordered: int
     """
-    Number of units that are promised but have no location yet, because they were not in stock. For a bundle, it is the number of
-    bundles that lack a component.
+    Number of units that are promised but have no location yet, because they were not in stock.
+    For a bundle, it is the number of bundles that lack a component.
     """
     fulfilled: int
     """
@@ -1462,7 +1503,8 @@ class HeldLine(TypedDict):
     """
     allocations: list[Allocation]
     """
-    The locations of the units that are not backordered; empty for an uncounted line and for a bundle.
+    The locations of the units that are not backordered; empty for an uncounted line and for a
+    bundle.
     """
     components: NotRequired[list[HeldLine]]
     """
@@ -1498,7 +1540,8 @@ class ImagePatch(TypedDict):
     """
     position: NotRequired[int | None]
     """
-    Position, 0 to 1,000,000. If another image has it, the images between the old and the new position move by one.
+    Position, 0 to 1,000,000. If another image has it, the images between the old and the new
+    position move by one.
     """
 
 
@@ -1583,11 +1626,13 @@ class ImportedImages(TypedDict):
     """
     removed: int
     """
-    Images from earlier imports that a job now removes, and images in the file that a client has deleted.
+    Images from earlier imports that a job now removes, and images in the file that a client has
+    deleted.
     """
     kept: int
     """
-    Images from earlier imports that are no longer in the file. They stay until their replacements are ready.
+    Images from earlier imports that are no longer in the file. They stay until their
+    replacements are ready.
     """
 
 
@@ -1820,12 +1865,14 @@ class Key(TypedDict):
     """
     created_by: NotRequired[str | None]
     """
-    Creator: `key:ID` for another key, `person:ID` for a person, or `token:SUBJECT` for a token. `null` for the command line.
+    Creator: `key:ID` for another key, `person:ID` for a person, or `token:SUBJECT` for a token.
+    `null` for the command line.
     """
     orphaned: NotRequired[bool]
     """
-    Whether the key stems from a person who was removed, got another role or password, or has their role from a group. It can then
-    manage neither people nor keys, but keeps its other rights until you revoke it.
+    Whether the key stems from a person who was removed, got another role or password, or has
+    their role from a group. It can then manage neither people nor keys, but keeps its other
+    rights until you revoke it.
     """
 
 
@@ -1916,12 +1963,14 @@ class LimitDecision(TypedDict):
     """
     bound: int
     """
-    Maximum number of tokens that could currently be granted beyond the limit. 0 if the limit is exact.
+    Maximum number of tokens that could currently be granted beyond the limit. 0 if the limit is
+    exact.
     """
     receipt: NotRequired[str]
     """
-    Receipt for `POST /v1/limits/{name}/return`, if the check asked for one. It is missing if the check took no tokens from the
-    database: after a denial, with a cost of 0, or during a fallback.
+    Receipt for `POST /v1/limits/{name}/return`, if the check asked for one. It is missing if
+    the check took no tokens from the database: after a denial, with a cost of 0, or during a
+    fallback.
     """
 
 
@@ -1957,7 +2006,8 @@ class Line(TypedDict):
 
 class LineTotals(TypedDict):
     """
-    What has become of the units of an order's line. For a bundle, it counts whole bundles.
+    How many units of an order's line were ordered, canceled, shipped and returned. For a bundle, it
+    counts whole bundles.
     """
 
     sku: str
@@ -1970,7 +2020,8 @@ class LineTotals(TypedDict):
     """
     canceled: int
     """
-    Number of units that will not ship, because the order was reduced or released. It never falls.
+    Number of units that will not ship, because the order was reduced or released. It never
+    falls.
     """
     fulfilled: int
     """
@@ -2003,11 +2054,13 @@ class Location(TypedDict):
     """
     priority: int
     """
-    Reservations try locations with a lower number first. In a tie, `default` comes first, and the others follow by code.
+    Reservations try locations with a lower number first. In a tie, `default` comes first, and
+    the others follow by code.
     """
     sellable: bool
     """
-    Whether its units are for sale. Otherwise it holds damaged, quarantined or incoming units, which count in no total.
+    Whether its units are for sale. Use `false` for damaged, quarantined or incoming units,
+    which are then left out of all totals.
     """
     public: NotRequired[bool]
     """
@@ -2030,17 +2083,19 @@ class LocationInput(TypedDict):
     """
     priority: NotRequired[int | None]
     """
-    Reservations try locations with a lower number first. Without it, a new location gets 0, and an existing one keeps its priority.
+    Reservations try locations with a lower number first. Without it, a new location gets 0, and
+    an existing one keeps its priority.
     """
     sellable: NotRequired[bool | None]
     """
-    `false` for a location that holds damaged, quarantined or incoming units. It can change only while the location is empty. Without
-    it, a new location is sellable, and an existing one stays as it is.
+    `false` for a location that holds damaged, quarantined or incoming units. It can change only
+    while the location is empty. Without it, a new location is sellable, and an existing one
+    stays as it is.
     """
     public: NotRequired[bool | None]
     """
-    Whether shoppers may ask `/v1/availability` about this location. Without it, a new location is not public, and an existing one stays
-    as it is.
+    Whether shoppers may ask `/v1/availability` about this location. Without it, a new location
+    is not public, and an existing one stays as it is.
     """
 
 
@@ -2123,7 +2178,8 @@ class MitigationInput(TypedDict):
     """
     scope: NotRequired[str | None]
     """
-    Limited requests: `class:NAME`, `route:METHOD PATH`, `client:ADDRESS`, `keyless:ADDRESS,ADDRESS` or `key:ID`.
+    Limited requests: `class:NAME`, `route:METHOD PATH`, `client:ADDRESS`,
+    `keyless:ADDRESS,ADDRESS` or `key:ID`.
     """
     requests_per_second: NotRequired[int | None]
     """
@@ -2195,8 +2251,8 @@ class OidcAccount(TypedDict):
     """
     email: NotRequired[str | None]
     """
-    The account's verified email address when it was last used; `null` if the provider confirmed none, or if it has not been used
-    since release 0.3.
+    The account's verified email address when it was last used; `null` if the provider confirmed
+    none, or if it has not been used since release 0.3.
     """
 
 
@@ -2230,7 +2286,8 @@ class OidcSessionInput(TypedDict):
     """
     token: NotRequired[str]
     """
-    Token of an invitation or a reset link, which links its person to the account. The two must have the same email address.
+    Token of an invitation or a reset link, which links its person to the account. The two must
+    have the same email address.
     """
 
 
@@ -2241,7 +2298,8 @@ class OidcStart(TypedDict):
 
     url: str
     """
-    The provider's page. It sends the browser on to `oidc.redirect_uri`, with `code` and `state` in the query.
+    The provider's page. It sends the browser on to `oidc.redirect_uri`, with `code` and `state`
+    in the query.
     """
 
 
@@ -2258,7 +2316,8 @@ class OidcStartInput(TypedDict):
 
 class OpeningBalance(TypedDict):
     """
-    The sum of the removed movements of a SKU at one location.
+    The sum of a SKU's deleted movements at one location. The remaining ledger continues from this
+    balance.
     """
 
     location: NotRequired[str | None]
@@ -2294,8 +2353,8 @@ class Overview(TypedDict):
 
     points: list[Activity]
     """
-    The last five minutes in steps of four seconds, oldest first. With `incident.forward_to`, the receiving server has the
-    activity of all servers, and the others have no points.
+    The last five minutes in steps of four seconds, oldest first. With `incident.forward_to`,
+    the receiving server has the activity of all servers, and the others have no points.
     """
     dependencies: list[DependencyState]
     """
@@ -2305,7 +2364,8 @@ class Overview(TypedDict):
 
 class PartialPriorPrice(Money):
     """
-    The lowest price at which a variant could be bought before its sale, if it was public for only a part of those 30 days.
+    The lowest price at which a variant could be bought before its sale, if it was public for only a
+    part of those 30 days.
     """
 
     since: str
@@ -2358,7 +2418,8 @@ class PersonCreation(TypedDict):
 
     kind: str
     """
-    `schedule`, `webhook`, or `person` for someone who got an invitation, a role or a reset link from them.
+    `schedule`, `webhook`, or `person` for someone who got an invitation, a role or a reset link
+    from them.
     """
     id: NotRequired[str | None]
     """
@@ -2372,8 +2433,9 @@ class PersonCreation(TypedDict):
 
 PersonRole: TypeAlias = Literal["owner", "manager", "editor", "warehouse", "viewer"]
 """
-A person's role. An `owner` has all scopes. A `manager` has `catalog:write` and `stock:write`, an `editor` has `catalog:write` and
-`stock:read`, `warehouse` has `catalog:read` and `stock:write`, and a `viewer` has `catalog:read` and `stock:read`.
+A person's role. An `owner` has all scopes. A `manager` has `catalog:write` and `stock:write`,
+an `editor` has `catalog:write` and `stock:read`, `warehouse` has `catalog:read` and
+`stock:write`, and a `viewer` has `catalog:read` and `stock:read`.
 """
 
 
@@ -2416,7 +2478,8 @@ class PolicyInput(TypedDict):
     """
     max_lost_leases: NotRequired[int | None]
     """
-    Maximum number of consecutive leases that may expire while the worker holds no other lease. One more makes the job a dead letter.
+    Maximum number of consecutive leases that may expire while the worker holds no other lease.
+    One more makes the job a dead letter.
     """
     timeout_seconds: NotRequired[int | None]
     """
@@ -2431,17 +2494,6 @@ class PolicyInput(TypedDict):
     Maximum delay after any failure, at least `backoff_base_ms`.
     """
     jitter: NotRequired[Jitter | None]
-
-
-class PresentStock(TypedDict):
-    """
-    Current stock that differs from a count's expected quantity.
-    """
-
-    on_hand: int
-    """
-    Units on hand.
-    """
 
 
 class PreviewedField(FieldDiff):
@@ -2466,7 +2518,8 @@ class Price(TypedDict):
     """
     decimal: str
     """
-    The same amount as a decimal number. Use it for display, because `Intl` and ISO 4217 disagree about some minor units.
+    The same amount as a decimal number. Use it for display, because `Intl` and ISO 4217
+    disagree about some minor units.
     """
     currency: str
     """
@@ -2474,7 +2527,8 @@ class Price(TypedDict):
     """
     compare_at: NotRequired[Money]
     """
-    The regular price, while a sale is in effect. In the EU, cross out the variant's `lowest_prior_price` instead.
+    The regular price, while a sale is in effect. In the EU, cross out the variant's
+    `lowest_prior_price` instead.
     """
 
 
@@ -2496,11 +2550,13 @@ class PriceHistory(TypedDict):
 
     items: list[PriceChange]
     """
-    Up to 300 changes, newest first. The oldest one is the price with which the variant was created.
+    Up to 300 changes, newest first. The oldest one is the price with which the variant was
+    created.
     """
     next_cursor: NotRequired[str | None]
     """
-    `cursor` for the next page; `null` on the last page. Even an empty page can have a successor.
+    `cursor` for the next page; `null` on the last page. Even an empty page can have a
+    successor.
     """
 
 
@@ -2554,7 +2610,8 @@ class Problem(TypedDict):
     """
     instance: NotRequired[str | None]
     """
-    Request id, as in `X-Request-Id`. It is missing from a problem that describes a single item in a response.
+    Request id, as in `X-Request-Id`. It is missing from a problem that describes a single item
+    in a response.
     """
     errors: NotRequired[list[FieldProblem] | None]
     """
@@ -2564,7 +2621,8 @@ class Problem(TypedDict):
 
 class ProductChange(TypedDict):
     """
-    A variant that an import would create or change. The changes of a product's own fields are listed once, with one of its variants.
+    A variant that an import would create or change. The changes of a product's own fields are
+    listed once, with one of its variants.
     """
 
     sku: str
@@ -2577,7 +2635,8 @@ class ProductChange(TypedDict):
     """
     is_new: bool
     """
-    Whether the variant would be created. Only its categories, prices and status are listed then.
+    Whether the variant would be created. Only its categories, prices and status are listed
+    then.
     """
     fields: list[FieldChange]
     """
@@ -2629,12 +2688,13 @@ class ProductSummary(TypedDict):
     """
     market: NotRequired[str]
     """
-    Key of the requested market, whose currency all amounts are in. Writes reject this field, because such a view must not be saved.
+    Key of the requested market, whose currency all amounts are in. Writes reject this field,
+    because such a view must not be saved.
     """
     locale: NotRequired[str]
     """
-    With the parameter `locale`: the tag of the best locale that the shop has for it, or `und` if all texts are originals. Writes
-    reject this field.
+    With the parameter `locale`: the tag of the best locale that the shop has for it, or `und`
+    if all texts are originals. Writes reject this field.
     """
     categories: list[str]
     """
@@ -2650,8 +2710,8 @@ class ProductSummary(TypedDict):
     """
     labels: NotRequired[dict[str, LabelGroup]]
     """
-    With the parameter `locale`: translations of the options and attributes in this response, by their names. Show the original of
-    anything that is missing here.
+    With the parameter `locale`: translations of the options and attributes in this response, by
+    their names. Show the original of anything that is missing here.
     """
     private_attributes: NotRequired[Attributes]
     """
@@ -2659,8 +2719,9 @@ class ProductSummary(TypedDict):
     """
     version: int
     """
-    Version: 1 for a new product. It rises with every change of the product, its variants or its images, and when a sale starts or
-    ends. Of the changes of its stock, only a quantity that is saved with the product counts.
+    Version: 1 for a new product. It rises with every change of the product, its variants or its
+    images, and when a sale starts or ends. Of the changes of its stock, only a quantity that is
+    saved with the product counts.
     """
     created_at: str
     """
@@ -2749,19 +2810,22 @@ class Queue(TypedDict):
     """
     blocked: int
     """
-    Number of jobs that are due but wait for a place of their concurrency key, counted up to 10,000. They are not part of `backlog`.
+    Number of jobs that are due but wait for a slot of their concurrency key, counted up to
+    10,000. They are not part of `backlog`.
     """
     oldest_blocked_age_seconds: float
     """
-    Time since the oldest of them became due. It also grows while a long line is moving.
+    Time since the oldest of them became due. It also grows while a long wait list is moving.
     """
     blocking_seconds: float
     """
-    Longest time for which one job has kept its place while another waited for it. It stays short while a long line is moving.
+    Longest time for which one job has kept its slot while another waited for it. It stays short
+    while a long wait list is moving.
     """
     samples: int
     """
-    Number of completed jobs that `wait_seconds` and `run_seconds` are calculated from, at most 1,000.
+    Number of completed jobs that `wait_seconds` and `run_seconds` are calculated from, at most
+    1,000.
     """
     wait_seconds: NotRequired[Quantiles | None]
     run_seconds: NotRequired[Quantiles | None]
@@ -2931,8 +2995,8 @@ class ReportBasis(TypedDict):
     """
     pending_orders: int
     """
-    At least this many orders have changes that the report lacks. That takes about a second, or minutes in a large shop after an
-    upgrade or a change of the time zone.
+    At least this many orders have changes that the report lacks. That takes about a second, or
+    minutes in a large shop after an upgrade or a change of the time zone.
     """
 
 
@@ -3000,7 +3064,8 @@ class RequestCount(TypedDict):
     """
     median: NotRequired[str | None]
     """
-    For a quantity, the median of each matching request's largest value, such as `55 ms`; otherwise `null`.
+    For a quantity, the median of each matching request's largest value, such as `55 ms`;
+    otherwise `null`.
     """
 
 
@@ -3015,8 +3080,9 @@ class ReservationInput(TypedDict):
     """
     locations: NotRequired[list[str] | None]
     """
-    Codes of the locations from which units may be reserved, in order; by default all of them by priority. A location that has the
-    whole cart is preferred. A reservation with this list cannot backorder.
+    Codes of the locations from which units may be reserved, in order; by default all of them by
+    priority. A location that has the whole cart is preferred. A reservation with this list
+    cannot backorder.
     """
     ttl_seconds: NotRequired[int | None]
     """
@@ -3024,11 +3090,13 @@ class ReservationInput(TypedDict):
     """
     reference: NotRequired[str | None]
     """
-    A name by which the reservation can be found, such as the id of a cart or an order. It need not be unique.
+    A name by which the reservation can be found, such as the id of a cart or an order. It need
+    not be unique.
     """
     use_safety_stock: NotRequired[bool]
     """
-    Whether the cart may take the safety stock. Set it for a sale that has already happened, such as at a till or on a marketplace.
+    Whether the cart may take the safety stock. Set it for a sale that has already happened,
+    such as at a till or on a marketplace.
     """
 
 
@@ -3051,7 +3119,8 @@ class ReservationMovement(TypedDict):
     """
     quantity: int
     """
-    The number of units. It is negative if a shipment was taken back, or if units were `amended` or `reallocated` away.
+    The number of units. It is negative if a shipment was reversed, or if an `amended` or
+    `reallocated` movement removed units from this location.
     """
     author_name: NotRequired[str | None]
     """
@@ -3059,11 +3128,13 @@ class ReservationMovement(TypedDict):
     """
     at: str
     """
-    Time of the movement, by the database's clock. The movements of one request have the same time.
+    Time of the movement, by the database's clock. The movements of one request have the same
+    time.
     """
     occurred_at: NotRequired[str | None]
     """
-    Time at which the units moved, if that was reported. A shipment that is taken back has the time of that shipment.
+    Time at which the units moved, if that was reported. A shipment that is taken back has the
+    time of that shipment.
     """
 
 
@@ -3078,7 +3149,7 @@ class ReservationMovements(TypedDict):
     """
     complete: bool
     """
-    `false` if the search has reached its bounds, so that movements may be missing.
+    `false` if the search stopped at its size limit, so that some movements may be missing.
     """
 
 
@@ -3121,8 +3192,9 @@ class ReturnInput(TypedDict):
     """
     occurred_at: NotRequired[str | None]
     """
-    Time at which the units came back; by default now. It must not be in the future. A location that was counted at or after this
-    time keeps its `on_hand`, because the count has already seen the change.
+    Time at which the units came back; by default now. It must not be in the future. A location
+    that was counted at or after this time keeps its `on_hand`, because the count has already
+    seen the change.
     """
 
 
@@ -3133,14 +3205,16 @@ class RotationInput(TypedDict):
 
     overlap_seconds: NotRequired[int | None]
     """
-    Time for which requests are also signed with the earlier secrets; default one day. Use 0 after a leak.
+    Time for which requests are also signed with the earlier secrets; default one day. Use 0
+    after a leak.
     """
 
 
 class Rounding(TypedDict):
     """
-    Price endings, such as 26.90 and 27.90. A regular price goes up to the next one and a sale price down, so that "20 % off" never
-    shrinks. A price that would move by more than 10 % stays as it is.
+    Price endings, such as 26.90 and 27.90. A regular price goes up to the next one and a sale price
+    down, so that "20 % off" never shrinks. A price that would move by more than 10 % stays as it
+    is.
     """
 
     step: int
@@ -3149,7 +3223,8 @@ class Rounding(TypedDict):
     """
     ending: NotRequired[int]
     """
-    What remains of a price after the last full step. It must be below `step`, and the default is 0.
+    What remains of a price after the last full step. It must be below `step`, and the default
+    is 0.
     """
 
 
@@ -3175,7 +3250,8 @@ class Sale(TypedDict):
 
     price: int
     """
-    Price during the sale in minor units, 0 to 10^15. It has no effect unless it is below `regular_price`.
+    Price during the sale in minor units, 0 to 10^15. It has no effect unless it is below
+    `regular_price`.
     """
     starts_at: NotRequired[str | None]
     """
@@ -3183,7 +3259,8 @@ class Sale(TypedDict):
     """
     ends_at: NotRequired[str | None]
     """
-    The first moment after the sale, before the year 2200; `null` if it lasts until it is removed.
+    The first moment after the sale, before the year 2200; `null` if it lasts until it is
+    removed.
     """
 
 
@@ -3194,7 +3271,8 @@ class SalePatch(TypedDict):
 
     price: NotRequired[int]
     """
-    Price during the sale in minor units, 0 to 10^15. It has no effect unless it is below `regular_price`.
+    Price during the sale in minor units, 0 to 10^15. It has no effect unless it is below
+    `regular_price`.
     """
     starts_at: NotRequired[str | None]
     """
@@ -3202,7 +3280,8 @@ class SalePatch(TypedDict):
     """
     ends_at: NotRequired[str | None]
     """
-    The first moment after the sale, before the year 2200; `null` if it lasts until it is removed.
+    The first moment after the sale, before the year 2200; `null` if it lasts until it is
+    removed.
     """
 
 
@@ -3257,7 +3336,8 @@ class SearchMiss(TypedDict):
     """
     dropped_words: list[str]
     """
-    The words that the latest of these searches left out to find products; empty if it found none.
+    The words that the latest of these searches left out to find products; empty if it found
+    none.
     """
     count: int
     """
@@ -3318,8 +3398,8 @@ class SessionInput(TypedDict):
     """
     new_password: NotRequired[str]
     """
-    Changes the password, and ends the person's other sessions. It unlinks their account at the identity provider, and their API
-    keys can no longer manage people or keys.
+    Changes the password, and ends the person's other sessions. It unlinks their account at the
+    identity provider, and their API keys can no longer manage people or keys.
     """
 
 
@@ -3338,7 +3418,7 @@ class SessionSummary(TypedDict):
     """
     address: NotRequired[str | None]
     """
-    IP address from which you signed in; `null` if that was on a server of release 0.2.
+    IP address from which you signed in, if it is known.
     """
     user_agent: NotRequired[str | None]
     """
@@ -3361,15 +3441,18 @@ class Shop(TypedDict):
 
     currency: str | None
     """
-    ISO 4217 code of the shop's own currency; `null` until it is set here or by the first product.
+    ISO 4217 code of the shop's own currency; `null` until it is set here or by the first
+    product.
     """
     decimals: int | None
     """
-    Number of decimal places of that currency by ISO 4217, for converting an amount that a user has typed to minor units.
+    Number of decimal places of that currency by ISO 4217, for converting an amount that a user
+    has typed to minor units.
     """
     product_url: NotRequired[str]
     """
-    Address of a product's page in the storefront, with `{slug}` in place of its slug; omitted unless `catalog.product_url` is set.
+    Address of a product's page in the storefront, with `{slug}` in place of its slug; omitted
+    unless `catalog.product_url` is set.
     """
 
 
@@ -3384,7 +3467,8 @@ class ShopFileColumn(TypedDict):
     """
     proposal: NotRequired[str | None]
     """
-    The field that the header resembles, or `ignore`. It has no effect until you map the column to it.
+    The field that the header resembles, or `ignore`. It has no effect until you map the column
+    to it.
     """
 
 
@@ -3505,7 +3589,8 @@ class Source(TypedDict):
     """
     queue_full: bool
     """
-    Whether the source takes no messages, because its queue has `max_backlog` due jobs or `max_delayed` delayed ones.
+    Whether the source takes no messages, because its queue has `max_backlog` due jobs or
+    `max_delayed` delayed ones.
     """
     connection: ConnectionState
     """
@@ -3517,8 +3602,8 @@ class Source(TypedDict):
     """
     lag_seconds: float
     """
-    Estimated age of the oldest message that is not yet a job. Without timestamps in the messages or without a connection, it is
-    the time since the backlog was last empty.
+    Estimated age of the oldest message that is not yet a job. Without timestamps in the
+    messages or without a connection, it is the time since the backlog was last empty.
     """
     last_error: NotRequired[LastError | None]
 
@@ -3538,25 +3623,28 @@ class StockPatch(TypedDict):
 
     low_stock: NotRequired[int | None]
     """
-    Stock is reported as low when this many units or fewer are available. With 0, only sold-out stock is reported. With `null`, the SKU
-    follows `/v1/stock-settings` again.
+    Stock is reported as low when this many units or fewer are available. With 0, only sold-out
+    stock is reported. With `null`, the SKU follows `/v1/stock-settings` again.
     """
     backorder_limit: NotRequired[int | None]
     """
-    Number of units that may be promised beyond the stock; 0 allows no backorders. So does `null`, but an import may then allow them.
+    Number of units that may be promised beyond the stock; 0 allows no backorders. So does
+    `null`, but an import may then allow them.
     """
     preorder: NotRequired[bool]
     """
-    Whether `backorder_limit` is a one-time allotment, which falls as units arrive. Otherwise each delivery makes room for new backorders.
+    Whether `backorder_limit` is a one-time allotment, which falls as units arrive. Otherwise
+    each delivery makes room for new backorders.
     """
     restock_expected_at: NotRequired[str | None]
     """
-    When you expect the next delivery. Until then, shoppers see it while the SKU is on backorder. `null` removes it.
+    When you expect the next delivery. Until then, shoppers see it while the SKU is on
+    backorder. `null` removes it.
     """
     safety_stock: NotRequired[int | None]
     """
-    Number of available units that new carts cannot take. It does not apply while `backorder_limit` is above 0. With `null`, the SKU
-    follows `/v1/stock-settings` again.
+    Number of available units that new carts cannot take. It does not apply while
+    `backorder_limit` is above 0. With `null`, the SKU follows `/v1/stock-settings` again.
     """
 
 
@@ -3571,7 +3659,8 @@ class StockSettings(TypedDict):
     """
     safety_stock: NotRequired[int]
     """
-    The safety stock of SKUs that have none of their own. Responses omit it while it is 0, and a request without it keeps it.
+    The safety stock of SKUs that have none of their own. Responses omit it while it is 0, and a
+    request without it keeps it.
     """
     applying: NotRequired[bool]
     """
@@ -3579,8 +3668,8 @@ class StockSettings(TypedDict):
     """
     order_url: NotRequired[str]
     """
-    Address of an order's page in the shop's own system, with `{reference}` or `{id}` in place of its reservation's; omitted unless
-    `stock.order_url` is set. It is ignored in requests.
+    Address of an order's page in the shop's own system, with `{reference}` or `{id}` in place
+    of its reservation's; omitted unless `stock.order_url` is set. It is ignored in requests.
     """
 
 
@@ -3618,7 +3707,7 @@ class StockValue(ReportedVariant):
     """
     cost: int | None
     """
-    The variant's present `cost`, in minor units; `null` if it has none.
+    The variant's current `cost`, in minor units; `null` if it has none.
     """
     value: int | None
     """
@@ -3698,8 +3787,8 @@ class Synonyms(TypedDict):
 
     groups: list[list[str]]
     """
-    Up to 1,000 groups of 2 to 20 words or phrases with the same meaning. A phrase has at most 50 characters. Groups that share a phrase
-    can have 20 phrases together.
+    Up to 1,000 groups of 2 to 20 words or phrases with the same meaning. A phrase has at most
+    50 characters. Groups that share a phrase can have 20 phrases together.
     """
 
 
@@ -3773,7 +3862,8 @@ class Translation(Texts):
 
     outdated: list[TextField]
     """
-    The texts whose original has changed since they were written or confirmed. Shoppers still get them.
+    The texts whose original has changed since they were written or confirmed. Shoppers still
+    get them.
     """
 
 
@@ -3819,7 +3909,8 @@ class TranslationInput(TypedDict):
     """
     translation: str
     """
-    The new text. If it equals `current`, it confirms an outdated translation. If it is empty, the row is skipped.
+    The new text. If it equals `current`, it confirms an outdated translation. If it is empty,
+    the row is skipped.
     """
     version: str
     """
@@ -3842,7 +3933,8 @@ class TranslationPatch(TypedDict):
     """
     description_html: NotRequired[str | None]
     """
-    Formatted description of a product, which is sanitized. Changing only this field replaces `description`.
+    Formatted description of a product, which is sanitized. Changing only this field replaces
+    `description`.
     """
     seo_title: NotRequired[str | None]
     """
@@ -3858,7 +3950,8 @@ class TranslationPatch(TypedDict):
     """
     outdated: NotRequired[list[TextField] | None]
     """
-    Ignored, so that you can send a response back. Only an import uses it, for the texts that it adds.
+    Ignored, so that you can send a response back. Only an import uses it, for the texts that it
+    adds.
     """
 
 
@@ -3893,7 +3986,8 @@ class TranslationsInput(TypedDict):
 
 class Undone(TypedDict):
     """
-    The undo that has reverted a change. It must be among the shop's latest 1,000, and must not have been undone completely itself.
+    The undo that has reverted a change. It must be among the shop's latest 1,000, and must not have
+    been undone completely itself.
     """
 
     action_id: str
@@ -3902,7 +3996,8 @@ class Undone(TypedDict):
     """
     completely: bool
     """
-    `false` if it has left out some products, fields or quantities, so that another undo may revert more.
+    `false` if it has left out some products, fields or quantities, so that another undo may
+    revert more.
     """
 
 
@@ -3937,7 +4032,8 @@ class UnsoldVariant(ReportedVariant):
 
     on_hand: int | None
     """
-    Units on the shelves of sellable locations; `null` for a bundle, and if the stock is not tracked.
+    Units on the shelves of sellable locations; `null` for a bundle, and if the stock is not
+    tracked.
     """
     last_sold_on: str | None
     """
@@ -3952,7 +4048,8 @@ class ValidDescendants(TypedDict):
 
     valid_descendants: list[Key]
     """
-    Valid keys that the revoked key has created, directly or through other keys. At most 1,000 are listed.
+    Valid keys that the revoked key has created, directly or through other keys. At most 1,000
+    are listed.
     """
 
 
@@ -3963,16 +4060,18 @@ class VariantCount(TypedDict):
 
     on_hand: int
     """
-    Units on the shelf, including those in carts and in orders that have not shipped. Fewer than these cause a shortage.
-    An unchanged quantity does not rank as a count.
+    Units on the shelf, including those in carts and in orders that have not shipped. Fewer than
+    these cause a shortage. An unchanged quantity does not rank as a count.
     """
     expected: NotRequired[int]
     """
-    The units on hand that you last read; the default is 0, as for a new variant. The save is refused if they have changed since.
+    The units on hand that you last read; the default is 0, as for a new variant. The save is
+    refused if they have changed since.
     """
     location: NotRequired[str | None]
     """
-    Code of the location. Required if the SKU has ever had units at a sellable location other than `default`.
+    Code of the location. Required if the SKU has ever had units at a sellable location other
+    than `default`.
     """
 
 
@@ -4044,12 +4143,13 @@ class ProductWebhookEventData(TypedDict):
     """
     slug: NotRequired[str]
     """
-    For a product: its slug after the change, or before its deletion. Callers without `catalog:write` get it only if shoppers can open
-    it, or could until this change.
+    For a product: its slug after the change, or before its deletion. Callers without
+    `catalog:write` get it only if shoppers can open it, or could until this change.
     """
     former_slug: NotRequired[str]
     """
-    For a product whose slug has changed: the slug before. Callers without `catalog:write` get it only if shoppers could open it.
+    For a product whose slug has changed: the slug before. Callers without `catalog:write` get
+    it only if shoppers could open it.
     """
 
 
@@ -4097,7 +4197,8 @@ class StockWebhookEventData(TypedDict):
     """
     product_id: NotRequired[str]
     """
-    For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
+    For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if
+    none does.
     """
 
 
@@ -4112,7 +4213,8 @@ class QuantityWebhookEventData(TypedDict):
     """
     product_id: NotRequired[str]
     """
-    For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
+    For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if
+    none does.
     """
 
 
@@ -4480,12 +4582,13 @@ class ProductFeedChange(TypedDict):
     kind: ChangeKind
     slug: NotRequired[str]
     """
-    For a product: its slug after the change, or before its deletion. Callers without `catalog:write` get it only if shoppers can open
-    it, or could until this change.
+    For a product: its slug after the change, or before its deletion. Callers without
+    `catalog:write` get it only if shoppers can open it, or could until this change.
     """
     former_slug: NotRequired[str]
     """
-    For a product whose slug has changed: the slug before. Callers without `catalog:write` get it only if shoppers could open it.
+    For a product whose slug has changed: the slug before. Callers without `catalog:write` get
+    it only if shoppers could open it.
     """
 
 
@@ -4506,7 +4609,8 @@ class StockFeedChange(TypedDict):
     kind: ChangeKind
     product_id: NotRequired[str]
     """
-    For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
+    For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if
+    none does.
     """
 
 
@@ -4595,7 +4699,8 @@ class ShortageFeedChange(TypedDict):
     kind: ChangeKind
     product_id: NotRequired[str]
     """
-    For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
+    For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if
+    none does.
     """
 
 
@@ -4616,7 +4721,8 @@ class QuantityFeedChange(TypedDict):
     kind: ChangeKind
     product_id: NotRequired[str]
     """
-    For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
+    For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if
+    none does.
     """
 
 
@@ -4714,7 +4820,8 @@ class BestSellersReport(ReportPage):
 
 class BulkOperation(TypedDict):
     """
-    An operation on each product, or on all its variants. It must have only the fields of its `type`.
+    An operation on each product, or on all its variants. It must have only the fields of its
+    `type`.
     """
 
     type: BulkOperationType
@@ -4723,12 +4830,13 @@ class BulkOperation(TypedDict):
     """
     amount: NotRequired[int | None]
     """
-    For `set_price` and `add_to_price`: an amount in minor units. A negative one lowers the price.
+    For `set_price` and `add_to_price`: an amount in minor units. A negative one lowers the
+    price.
     """
     basis_points: NotRequired[int | None]
     """
-    Hundredths of a percent. For `scale_price`, 500 adds 5 % and -500 subtracts it. For `start_sale`, 2000 is 20 % off. Prices are
-    rounded half up.
+    Hundredths of a percent. For `scale_price`, 500 adds 5 % and -500 subtracts it. For
+    `start_sale`, 2000 is 20 % off. Prices are rounded half up.
     """
     starts_at: NotRequired[str | None]
     """
@@ -4744,8 +4852,9 @@ class BulkOperation(TypedDict):
     """
     market: NotRequired[str | None]
     """
-    For the operations on prices and sales, and for `set_enabled`: the key of the market to change instead of the shop. An `amount` is
-    then in that market's currency. `add_to_price` and `scale_price` skip converted prices, which would stop following the rate.
+    For the operations on prices and sales, and for `set_enabled`: the key of the market to
+    change instead of the shop. An `amount` is then in that market's currency. `add_to_price`
+    and `scale_price` skip converted prices, which would stop following the rate.
     """
     status: NotRequired[ProductStatus]
     """
@@ -4761,7 +4870,8 @@ class BulkOperation(TypedDict):
     """
     stock: NotRequired[bool | None]
     """
-    For `undo`: whether to revert the action's changes of quantities and stock settings too. This requires the scope `stock:write`.
+    For `undo`: whether to revert the action's changes of quantities and stock settings too.
+    This requires the scope `stock:write`.
     """
 
 
@@ -4776,17 +4886,20 @@ class CatalogChange(ChangeSubject):
     """
     stock: NotRequired[list[FieldDiff]]
     """
-    The changes of its stock: `on_hand.LOCATION`, `confirmed` for imported orders, and settings such as `backorder_limit`. They need
-    the scope `stock:read`, and a product's history leaves them out.
+    The changes of its stock: `on_hand.LOCATION`, `confirmed` for imported orders, and settings
+    such as `backorder_limit`. They need the scope `stock:read`, and a product's history leaves
+    them out.
     """
 
 
 class CategoryRule(TypedDict):
     """
-    Adds products to a category when it is searched. It has 1 to 16 conditions in total, and a single variant must satisfy all three lists.
+    Adds products to a category when it is searched. It has 1 to 16 conditions in total, and a
+    single variant must satisfy all three lists.
 
-    A condition is a search filter without URL encoding, such as `attribute=tags:linen`. It can use `attribute`, `attribute_min`,
-    `attribute_max`, `category`, `has_image`, `in_stock`, `on_sale`, `price_min` and `price_max`.
+    A condition is a search filter without URL encoding, such as `attribute=tags:linen`. It can use
+    `attribute`, `attribute_min`, `attribute_max`, `category`, `has_image`, `in_stock`, `on_sale`,
+    `price_min` and `price_max`.
     """
 
     all: NotRequired[CategoryRuleAll]
@@ -4828,7 +4941,8 @@ class ChangePage(TypedDict):
 
     items: list[Change]
     """
-    Up to 500 changes. Changes with the same `key` are in commit order. The list is empty if nothing changed during the wait.
+    Up to 500 changes. Changes with the same `key` are in commit order. The list is empty if
+    nothing changed during the wait.
     """
     next_cursor: str
     """
@@ -4864,8 +4978,9 @@ class ClaimInput(TypedDict):
 
     worker: str
     """
-    Name of the worker process, shown in the job. Give each process its own name and use it for all of that process's claims: the server
-    counts leases by name to find jobs that crash workers. Names are private to your credentials.
+    Name of the worker process, shown in the job. Give each process its own name and use it for
+    all of that process's claims: the server counts leases by name to find jobs that crash
+    workers. Names are private to your credentials.
     """
     max: NotRequired[int | None]
     """
@@ -4873,7 +4988,8 @@ class ClaimInput(TypedDict):
     """
     wait_seconds: NotRequired[int | None]
     """
-    Maximum time to wait for a job; default 0. The response can be empty even before this time is over.
+    Maximum time to wait for a job; default 0. The response can be empty even before this time
+    is over.
     """
     lease_seconds: NotRequired[int | None]
     """
@@ -4881,8 +4997,8 @@ class ClaimInput(TypedDict):
     """
     kinds: NotRequired[ClaimInputKinds]
     """
-    Kinds of jobs that the worker supports. Parked jobs of these kinds become available again. Without this list, parked
-    jobs of all kinds are offered again once a minute.
+    Kinds of jobs that the worker supports. Parked jobs of these kinds become available again.
+    Without this list, parked jobs of all kinds are offered again once a minute.
     """
 
 
@@ -4972,7 +5088,7 @@ class CountReason2(TypedDict):
     The location does not have the `expected` units.
     """
 
-    conflict: PresentStock
+    conflict: CurrentStock
     """
     The location does not have the `expected` units.
     """
@@ -5037,7 +5153,8 @@ class Drill(TypedDict):
     """
     started_at: str | None
     """
-    Time of the last request for a fault, or else the start of the traffic; `null` while no drill runs.
+    Time of the last request for a fault, or else the start of the traffic; `null` while no
+    drill runs.
     """
     fault_starts_at: str | None
     """
@@ -5102,7 +5219,8 @@ class Exemplar(TypedDict):
 
 class Facet(TypedDict):
     """
-    An attribute's values among the matches. The filter on this attribute is ignored, so that a shopper can select more values.
+    An attribute's values among the matches. The filter on this attribute is ignored, so that a
+    shopper can select more values.
     """
 
     name: str
@@ -5115,7 +5233,8 @@ class Facet(TypedDict):
     """
     values: list[FacetValue]
     """
-    The 100 most common values and the selected ones. Sizes and numbers are in their natural order, and other values by count.
+    The 100 most common values and the selected ones. Sizes and numbers are in their natural
+    order, and other values by count.
     """
     truncated: bool
     """
@@ -5123,7 +5242,8 @@ class Facet(TypedDict):
     """
     min: NotRequired[float]
     """
-    The lowest number, if most of the values are numbers. Like `max`, it also covers the values beyond the first 100.
+    The lowest number, if most of the values are numbers. Like `max`, it also covers the values
+    beyond the first 100.
     """
     max: NotRequired[float]
     """
@@ -5154,7 +5274,8 @@ class FailInput(TypedDict):
     """
     retry_after_seconds: NotRequired[int | None]
     """
-    Delay before the next attempt, for the reasons `error` and `snoozed`. The default for `error` is the job's backoff.
+    Delay before the next attempt, for the reasons `error` and `snoozed`. The default for
+    `error` is the job's backoff.
     """
 
 
@@ -5205,8 +5326,9 @@ class HeartbeatInput(TypedDict):
     progress: NotRequired[ProgressInput | None]
     keep_key: NotRequired[bool]
     """
-    Extends the lease for up to an hour beyond the timeout, so that the job keeps its concurrency key while its handler is still
-    running. Report the timeout with `fail` when the handler has ended. Send this only if the claimed job has `can_keep_key`.
+    Extends the lease for up to an hour beyond the timeout, so that the job keeps its
+    concurrency key while its handler is still running. Report the timeout with `fail` when the
+    handler has ended. Send this only if the claimed job has `can_keep_key`.
     """
 
 
@@ -5291,8 +5413,9 @@ class Image(TypedDict):
     """
     url: NotRequired[str | None]
     """
-    URL of the largest JPEG or PNG rendition, or of the largest rendition if there is neither. It is missing while the image has no
-    renditions, and is relative to the server unless `media.public_url` is set.
+    URL of the largest JPEG or PNG rendition, or of the largest rendition if there is neither.
+    It is missing while the image has no renditions, and is relative to the server unless
+    `media.public_url` is set.
     """
     renditions: list[Rendition]
     """
@@ -5334,7 +5457,8 @@ class ImportMissing(TypedDict):
     """
     withdrawn: bool
     """
-    Whether the products were archived and the variants disabled, or would be without the dry run.
+    Whether the products were archived and the variants disabled, or would be without the dry
+    run.
     """
     failure: NotRequired[str | None]
     """
@@ -5344,7 +5468,8 @@ class ImportMissing(TypedDict):
 
 class ImportSummary(TypedDict):
     """
-    Counts of an import. They count variants, except that a line or row without an accepted variant counts once.
+    Counts of an import. They count variants, except that a line or row without an accepted variant
+    counts once.
     """
 
     lines: int
@@ -5395,7 +5520,8 @@ class IncidentEvent(TypedDict):
     end_reason: NotRequired[MitigationEnd | None]
     announcement: NotRequired[int | None]
     """
-    `data.version` of the event that announces this entry to webhooks; `null` if it is not announced.
+    `data.version` of the event that announces this entry to webhooks; `null` if it is not
+    announced.
     """
 
 
@@ -5414,7 +5540,8 @@ class IncidentPage(TypedDict):
     """
     complete: bool
     """
-    `false` if the database is unavailable. The page then contains only recent incidents of this server.
+    `false` if the database is unavailable. The page then contains only recent incidents of this
+    server.
     """
     burn_rates: list[BurnRate]
     """
@@ -5454,7 +5581,8 @@ class JobFilter(TypedDict):
 
     state: NotRequired[JobState]
     """
-    State of the job. The default is `dead`, except that a cancellation takes all unfinished jobs.
+    State of the job. The default is `dead`, except that a cancellation takes all unfinished
+    jobs.
     """
     queue: NotRequired[str]
     """
@@ -5517,22 +5645,25 @@ class KeyInput(TypedDict):
     """
     queues: NotRequired[KeyInputQueues]
     """
-    Queues to which the key is limited. The caller must have all of them. By default the key has the same queues as the caller.
+    Queues to which the key is limited. The caller must have all of them. By default the key has
+    the same queues as the caller.
     """
     limits: NotRequired[KeyInputLimits]
     """
-    Rate limits to which the key is restricted. The caller must have all of them. By default the key has the same limits as the caller.
+    Rate limits to which the key is restricted. The caller must have all of them. By default the
+    key has the same limits as the caller.
     """
     expires_in_seconds: NotRequired[int]
     """
-    Lifetime in seconds. The maximum, which is also the default, is the remaining lifetime of the key that creates this one, or
-    `auth.key_max_days` if a token creates it.
+    Lifetime in seconds. The maximum, which is also the default, is the remaining lifetime of
+    the key that creates this one, or `auth.key_max_days` if a token creates it.
     """
 
 
 class LabelGroupInput(TypedDict):
     """
-    Changes the translations of one option or attribute. Each has 1 to 1,000 characters, and `null` removes it.
+    Changes the translations of one option or attribute. Each has 1 to 1,000 characters, and `null`
+    removes it.
     """
 
     label: NotRequired[str | None]
@@ -5652,7 +5783,8 @@ class LocaleList(TypedDict):
 
 class Market(TypedDict):
     """
-    A country or a group of customers with its own prices. Callers without `catalog:write` get only `key`, `currency` and `decimals`.
+    A country or a group of customers with its own prices. Callers without `catalog:write` get only
+    `key`, `currency` and `decimals`.
     """
 
     key: str
@@ -5691,7 +5823,8 @@ class Market(TypedDict):
 
 class MarketEntry(TypedDict):
     """
-    What a variant has of its own in one market. Amounts are in minor units of that market's currency.
+    What a variant has of its own in one market. Amounts are in minor units of that market's
+    currency.
     """
 
     regular_price: NotRequired[int | None]
@@ -5744,8 +5877,8 @@ class MarketInput(TypedDict):
     """
     rate: NotRequired[str | None]
     """
-    The value of one unit of the shop's currency in this one: above 0 and at most 10^7, with up to 12 decimal places. Without a rate,
-    only variants that have their own price are for sale.
+    The value of one unit of the shop's currency in this one: above 0 and at most 10^7, with up
+    to 12 decimal places. Without a rate, only variants that have their own price are for sale.
     """
     rounding: NotRequired[Rounding | None]
     follows_sales: NotRequired[bool | None]
@@ -5835,7 +5968,8 @@ class Movement(TypedDict):
     """
     author_id: NotRequired[str]
     """
-    Id of the person or program that caused it, such as `key:ID`. Reserving, amending, confirming and expiry have no author.
+    Id of the person or program that caused it, such as `key:ID`. Reserving, amending,
+    confirming and expiry have no author.
     """
     author_name: NotRequired[str]
     """
@@ -5847,12 +5981,15 @@ class Movement(TypedDict):
     """
     occurred_at: NotRequired[str]
     """
-    Time at which the units moved, if that was reported. A shipment that is taken back has the time of that shipment.
+    Time at which the units moved, if that was reported. A shipment that is taken back has the
+    time of that shipment.
     """
     unapplied_delta: NotRequired[int]
     """
-    The reported change minus `on_hand_delta`, if they differ: a count had already seen the units move, or `on_hand` stopped at 0. A
-    movement that makes up for such a stop has the opposite of its `on_hand_delta`.
+    The part of the reported change that was not applied, because a count already included it or
+    `on_hand` would have gone below 0. Writing off 5 units when 3 are on hand gives an
+    `on_hand_delta` of -3, and -2 here. If a later movement removes the missing 2, it has an
+    `on_hand_delta` of -2, and 2 here.
     """
 
 
@@ -5867,11 +6004,13 @@ class MovementPage(TypedDict):
     """
     opening_balances: NotRequired[list[OpeningBalance]]
     """
-    Totals by location of the older movements that `stock.retention_days` has removed; only on the last page.
+    Totals by location of the older movements that `stock.retention_days` has removed; only on
+    the last page.
     """
     former_skus: NotRequired[list[FormerSku]]
     """
-    The SKUs that the variant had before it was renamed or restored, the latest first; only on the last page.
+    The SKUs that the variant had before it was renamed or restored, the latest first; only on
+    the last page.
     """
     next_cursor: NotRequired[str | None]
     """
@@ -5925,12 +6064,14 @@ class Person(TypedDict):
     role: PersonRole
     has_password: bool
     """
-    Whether the person has a password; `false` until they set one with their invitation or reset link, and after their removal.
+    Whether the person has a password; `false` until they set one with their invitation or reset
+    link, and after their removal.
     """
     oidc_account: NotRequired[OidcAccount | None]
     group: NotRequired[str | None]
     """
-    The provider's group that granted the role at the person's last successful sign-in; `null` for an invited person.
+    The provider's group that granted the role at the person's last successful sign-in; `null`
+    for an invited person.
     """
     created_at: str
     """
@@ -5938,7 +6079,8 @@ class Person(TypedDict):
     """
     created_by: NotRequired[str | None]
     """
-    Sender of the invitation, as `person:ID` or `key:ID`; `null` for the command line and for a group.
+    Sender of the invitation, as `person:ID` or `key:ID`; `null` for the command line and for a
+    group.
     """
     removed_at: NotRequired[str | None]
     """
@@ -5953,11 +6095,13 @@ class PersonDetails(Person):
 
     valid_keys: list[Key]
     """
-    Valid API keys that the person created, directly or through other keys. At most 1,000 are listed.
+    Valid API keys that the person created, directly or through other keys. At most 1,000 are
+    listed.
     """
     creations: list[PersonCreation]
     """
-    The people, schedules and webhooks that the person set up, either directly or with their API keys, even revoked ones.
+    The people, schedules and webhooks that the person set up, either directly or with their API
+    keys, even revoked ones.
     """
 
 
@@ -6042,7 +6186,8 @@ class ProductDetails(ProductSummary):
     """
     translations: NotRequired[dict[str, Translation]]
     """
-    Translated texts by the tag of their locale. Only callers with `catalog:write` get them, with `details=true` or in an export.
+    Translated texts by the tag of their locale. Only callers with `catalog:write` get them,
+    with `details=true` or in an export.
     """
     images: list[Image]
     """
@@ -6094,13 +6239,15 @@ class QueueList(TypedDict):
     """
     workers_wanted: float
     """
-    Number of workers that the load requires, with the given `drain_seconds` and `slots`. It is not rounded. It is 0 if no job
-    has arrived, waited or run for 30 seconds. Parked jobs count as one running job. Blocked jobs count as far as their
-    concurrency keys let them run, and a queue with a rate needs no more workers than the rate keeps busy.
+    Number of workers that the load requires, with the given `drain_seconds` and `slots`. It is
+    not rounded. It is 0 if no job has arrived, waited or run for 30 seconds. Parked jobs count
+    as one running job. Blocked jobs count as far as their concurrency keys let them run, and a
+    queue with a rate needs no more workers than the rate keeps busy.
     """
     items: list[Queue]
     """
-    Queues with waiting, blocked, running, parked, dead or recently completed jobs, one item for each queue and priority.
+    Queues with waiting, blocked, running, parked, dead or recently completed jobs, one item for
+    each queue and priority.
     """
     rates: list[RatedQueue]
     """
@@ -6110,8 +6257,8 @@ class QueueList(TypedDict):
 
 class Quota(TypedDict):
     """
-    Calendar of a quota, which allows each bucket key `burst` tokens in each period. It cannot be changed or removed. A response has it
-    only if the request had it too, or had `details=true`.
+    Calendar of a quota, which allows each bucket key `burst` tokens in each period. It cannot be
+    changed or removed. A response has it only if the request had it too, or had `details=true`.
     """
 
     period: QuotaPeriod
@@ -6128,7 +6275,8 @@ class Reorder(ReportedVariant):
 
     quantity: int
     """
-    Units to order: `daily_rate` times the days to cover, rounded up, plus `safety_stock`, minus `available` and `preorder_allotment`.
+    Units to order: `daily_rate` times the days to cover, rounded up, plus `safety_stock`, minus
+    `available` and `preorder_allotment`.
     """
     days_left: float
     """
@@ -6148,11 +6296,13 @@ class Reorder(ReportedVariant):
     """
     missed_in_bundles: float
     """
-    An estimate of the further units that bundles would have used up, if their other components had not been sold out.
+    An estimate of the further units that bundles would have used up, if their other components
+    had not been sold out.
     """
     days_on_sale: float
     """
-    The time in which the variant was not sold out, at least 1. It covers about the last 28 such days, however long ago they were.
+    The time in which the variant was not sold out, at least 1. It covers about the last 28 such
+    days, however long ago they were.
     """
     available: int
     """
@@ -6164,11 +6314,13 @@ class Reorder(ReportedVariant):
     """
     preorder_allotment: int
     """
-    The backorder limit of a preorder, which stands for units that are already on their way; otherwise 0.
+    The backorder limit of a preorder, which stands for units that are already on their way;
+    otherwise 0.
     """
     unsellable: int
     """
-    Units at locations that are not sellable. They may be damaged, so `quantity` does not subtract them.
+    Units at locations that are not sellable. They may be damaged, so `quantity` does not
+    subtract them.
     """
 
 
@@ -6202,11 +6354,12 @@ class Reservation(TypedDict):
     """
     held_version: NotRequired[int | None]
     """
-    The last version in which it was held, once that is over. A confirmation accepts the `ETag` of this version even after the expiry.
+    The last version in which it was held, or `None` while it still is. A confirmation accepts
+    this version's `ETag` even after the cart has expired.
     """
     imported: bool
     """
-    Whether it stands for the unshipped orders of another shop system. Only an import creates such a reservation.
+    Whether it represents unshipped orders that were imported from another shop system.
     """
     reference: NotRequired[str | None]
     """
@@ -6214,7 +6367,8 @@ class Reservation(TypedDict):
     """
     locations: NotRequired[list[str]]
     """
-    The locations from which units may be reserved, in order. Without a list, all locations are tried by priority.
+    The locations from which units may be reserved, in order. Without a list, all locations are
+    tried by priority.
     """
     lines: list[HeldLine]
     """
@@ -6222,11 +6376,13 @@ class Reservation(TypedDict):
     """
     confirmed_lines: NotRequired[list[Line]]
     """
-    The lines that the confirmation has named, if any. They identify a repeat even after the order was reduced or a SKU has changed.
+    The lines given in the confirmation, if any. They are used to recognize a repeated
+    confirmation, even after the order was reduced or a SKU has changed.
     """
     totals: NotRequired[list[LineTotals]]
     """
-    The totals of each line that was confirmed, even if it has been removed since. Carts have none.
+    The totals of each line that was confirmed, even if it has been removed since. Carts have
+    none.
     """
     created_at: str
     """
@@ -6242,7 +6398,8 @@ class Reservation(TypedDict):
     """
     settled_at: NotRequired[str | None]
     """
-    Time of the last change of a fulfilled, released or expired reservation. The retention period starts then.
+    Time of the last change of a fulfilled, released or expired reservation. The retention
+    period starts then.
     """
 
 
@@ -6253,8 +6410,9 @@ class ReservationPage(TypedDict):
 
     items: list[Reservation]
     """
-    Reservations, newest first. With `state=confirmed`, the oldest order comes first, and with `state=held` the latest expiry, unless
-    `sku` has tracked stock of its own. With `short=true`, the newest orders come first, and carts last. With `reference` or `q`, the
+    Reservations, newest first. With `state=confirmed`, the oldest order comes first, and with
+    `state=held` the latest expiry, unless `sku` has tracked stock of its own. With
+    `short=true`, the newest orders come first, and carts last. With `reference` or `q`, the
     newest always come first.
     """
     next_cursor: NotRequired[str | None]
@@ -6263,7 +6421,8 @@ class ReservationPage(TypedDict):
     """
     unmatched_filters: NotRequired[list[UnmatchedFilter]]
     """
-    The filter `location`, if no location has that code. The page is then empty. Otherwise this field is omitted.
+    The filter `location`, if no location has that code. The page is then empty. Otherwise this
+    field is omitted.
     """
 
 
@@ -6278,16 +6437,19 @@ class ReservationPatch(TypedDict):
     """
     locations: NotRequired[list[str] | None]
     """
-    Codes of the locations that the reservation may use, in order. Its unshipped units elsewhere, and its backorders, move there. With
-    `null`, it may use all locations, and no unit moves. A cart's backorders get only units that no confirmed backorder needs.
+    Codes of the locations that the reservation may use, in order. Its unshipped units
+    elsewhere, and its backorders, move there. With `null`, it may use all locations, and no
+    unit moves. A cart's backorders get only units that no confirmed backorder needs.
     """
     ttl_seconds: NotRequired[int | None]
     """
-    New lifetime of a held reservation, starting now. A reservation expires no later than 7 days after it was created.
+    New lifetime of a held reservation, starting now. A reservation expires no later than 7 days
+    after it was created.
     """
     use_safety_stock: NotRequired[bool]
     """
-    Whether the units that this request adds may come from the safety stock. The reservation does not remember it.
+    Whether the units that this request adds may come from the safety stock. The reservation
+    does not remember it.
     """
 
 
@@ -6396,7 +6558,8 @@ class ShopFileReport(TypedDict):
     """
     private_columns: list[str]
     """
-    Headers of the metafields that have values and were imported as private attributes. Map them to show them to shoppers.
+    Headers of the metafields that have values and were imported as private attributes. Map them
+    to show them to shoppers.
     """
     warnings: list[ShopFileWarning]
     """
@@ -6427,8 +6590,9 @@ class SkippedChange(TypedDict):
     """
     field: NotRequired[str]
     """
-    The skipped field. Without one, the whole product or category stays as it is, except that an undo hides a product that it
-    cannot delete. `stock` stands for all quantities and stock settings of a SKU.
+    The skipped field. Without one, the whole product or category stays as it is, except that an
+    undo hides a product that it cannot delete. `stock` stands for all quantities and stock
+    settings of a SKU.
     """
     sku: NotRequired[str]
     """
@@ -6483,7 +6647,8 @@ class Stock(TypedDict):
     """
     product: NotRequired[ProductLink]
     """
-    The product; only in responses to `GET`. Callers without `catalog:write` get it only if the variant is for sale.
+    The product; only in responses to `GET`. Callers without `catalog:write` get it only if the
+    variant is for sale.
     """
     variant_id: NotRequired[str | None]
     """
@@ -6511,11 +6676,13 @@ class Stock(TypedDict):
     """
     track_stock: NotRequired[bool | None]
     """
-    The variant's `track_stock`; only in responses to `GET`. If it is `false`, the variant is available regardless of its units.
+    The variant's `track_stock`; only in responses to `GET`. If it is `false`, the variant is
+    available regardless of its units.
     """
     on_hand: int
     """
-    Units on the shelves of all sellable locations, including those that are promised and not shipped.
+    Units on the shelves of all sellable locations, including those that are promised and not
+    shipped.
     """
     held: int
     """
@@ -6531,13 +6698,14 @@ class Stock(TypedDict):
     """
     available: int
     """
-    `on_hand` minus `reserved`; negative if more is promised than there is. For a bundle, the number of bundles that can be made from
-    the available units of its tracked components.
+    `on_hand` minus `reserved`; negative if more is promised than there is. For a bundle, the
+    number of bundles that can be made from the available units of its tracked components.
     """
     offerable: NotRequired[int | None]
     """
-    The quantity to offer on another sales channel: the most that a new cart could hold, with backorders and without the safety stock. It
-    is 0 if the variant is not for sale, and otherwise `null` if its stock is not tracked. Only in responses to `GET`.
+    The quantity to offer on another sales channel: the most that a new cart could hold, with
+    backorders and without the safety stock. It is 0 if the variant is not for sale, and
+    otherwise `null` if its stock is not tracked. Only in responses to `GET`.
     """
     backordered: int
     """
@@ -6545,7 +6713,8 @@ class Stock(TypedDict):
     """
     shortage: int
     """
-    Units that are missing: promised at a location beyond its stock, or in total beyond the stock and the backorder limit.
+    Units that are missing: promised at a location beyond its stock, or in total beyond the
+    stock and the backorder limit.
     """
     unsellable: int
     """
@@ -6565,15 +6734,18 @@ class Stock(TypedDict):
     """
     safety_stock: NotRequired[int]
     """
-    Number of available units that new carts cannot take, unless the SKU takes backorders; omitted until the SKU or the shop has one.
+    Number of available units that new carts cannot take, unless the SKU takes backorders;
+    omitted until the SKU or the shop has one.
     """
     has_own_safety_stock: NotRequired[bool]
     """
-    Whether `safety_stock` was set for this SKU; omitted while the SKU follows `/v1/stock-settings`.
+    Whether `safety_stock` was set for this SKU; omitted while the SKU follows
+    `/v1/stock-settings`.
     """
     locations: list[LocationLevel]
     """
-    The locations at which units are on hand or promised: `default` first, then the other sellable ones by code, and then the rest.
+    The locations at which units are on hand or promised: `default` first, then the other
+    sellable ones by code, and then the rest.
     """
     components: NotRequired[list[Line]]
     """
@@ -6585,7 +6757,8 @@ class Stock(TypedDict):
     """
     low_stock: int
     """
-    Stock is reported as low when this many units or fewer are available. With 0, only sold-out stock is reported.
+    Stock is reported as low when this many units or fewer are available. With 0, only sold-out
+    stock is reported.
     """
     has_own_low_stock: bool
     """
@@ -6635,7 +6808,8 @@ class Suggestion(TypedDict):
     """
     affected_share: float
     """
-    Estimated share of the requests that it affects, from 0 to 1, in the class of traffic that it affects most.
+    Estimated share of the requests that it affects, from 0 to 1, in the class of traffic that
+    it affects most.
     """
     name: str
     """
@@ -6701,7 +6875,8 @@ class TranslationReport(TypedDict):
     """
     versions: NotRequired[list[str | None]]
     """
-    For JSON: the `version` with which you can save each item again; `null` if it was rejected or empty.
+    For JSON: the `version` with which you can save each item again; `null` if it was rejected
+    or empty.
     """
 
 
@@ -6716,7 +6891,8 @@ class TranslationRow(TypedDict):
     """
     id: str
     """
-    A product's id or a category's key. For a label, it is a name such as `Color`, or a name and a value such as `Color:Red`.
+    A product's id or a category's key. For a label, it is a name such as `Color`, or a name and
+    a value such as `Color:Red`.
     """
     field: str
     """
@@ -6761,7 +6937,8 @@ class UnfulfillmentInput(TypedDict):
 
 class UniqueInput(TypedDict):
     """
-    Unique key. While a job is in scope, a second job with the same queue, kind and key is not enqueued.
+    Unique key. While a job is in scope, a second job with the same queue, kind and key is not
+    enqueued.
     """
 
     key: str
@@ -6800,12 +6977,13 @@ class Variant(TypedDict):
     """
     market: NotRequired[str]
     """
-    Key of the requested market, whose currency all amounts are in. Writes reject this field, because such a view must not be saved.
+    Key of the requested market, whose currency all amounts are in. Writes reject this field,
+    because such a view must not be saved.
     """
     locale: NotRequired[str]
     """
-    With the parameter `locale`: the tag of the best locale that the shop has for it, or `und` if all texts are originals. Writes
-    reject this field.
+    With the parameter `locale`: the tag of the best locale that the shop has for it, or `und`
+    if all texts are originals. Writes reject this field.
     """
     sku: str
     """
@@ -6821,7 +6999,8 @@ class Variant(TypedDict):
     """
     enabled: bool
     """
-    Whether it is for sale while its product is active. Only callers with `catalog:write` get disabled variants.
+    Whether it is for sale while its product is active. Only callers with `catalog:write` get
+    disabled variants.
     """
     description: NotRequired[str]
     """
@@ -6838,13 +7017,14 @@ class Variant(TypedDict):
     """
     lowest_prior_price: NotRequired[Money]
     """
-    During a sale: the lowest price of the 30 days before it began, which can be below `price`. It is missing unless the variant has
-    been public since the start of those days. Only product pages, product lists and search results have it.
+    During a sale: the lowest price of the 30 days before it began, which can be below `price`.
+    It is missing unless the variant has been public since the start of those days. Only product
+    pages, product lists and search results have it.
     """
     markets: NotRequired[dict[str, MarketEntry]]
     """
-    Its own prices, and whether it is for sale, by the key of a market. Only callers with `catalog:write` get them, with `details=true`
-    or in an export.
+    Its own prices, and whether it is for sale, by the key of a market. Only callers with
+    `catalog:write` get them, with `details=true` or in an export.
     """
     cost: NotRequired[int | None]
     """
@@ -6864,8 +7044,8 @@ class Variant(TypedDict):
     """
     components: NotRequired[list[Component]]
     """
-    The contents of a bundle. Only callers with `catalog:write` get them, because a component can be a draft. `GET /v1/availability`
-    lists the public ones.
+    The contents of a bundle. Only callers with `catalog:write` get them, because a component
+    can be a draft. `GET /v1/availability` lists the public ones.
     """
     image_ids: list[str]
     """
@@ -6881,7 +7061,8 @@ class Variant(TypedDict):
     """
     version: int
     """
-    The version of the product in which this variant was last edited. Send it back with a change of the variant.
+    The version of the product in which this variant was last edited. Send it back with a change
+    of the variant.
     """
 
 
@@ -6920,7 +7101,8 @@ VariantPatchMarkets: TypeAlias = dict[str, MarketEntryPatch | None]
 
 class Webhook(TypedDict):
     """
-    A destination of events. A webhook in the configuration can send to a broker instead of an HTTP endpoint.
+    A destination of events. A webhook in the configuration can send to a broker instead of an HTTP
+    endpoint.
     """
 
     name: str
@@ -6945,11 +7127,13 @@ class Webhook(TypedDict):
     """
     created_by: NotRequired[str | None]
     """
-    Credentials that created it; `null` for a webhook from the configuration, which the API cannot change.
+    Credentials that created it; `null` for a webhook from the configuration, which the API
+    cannot change.
     """
     updated_by: NotRequired[str | None]
     """
-    Credentials that last changed it or rotated its secret; `null` for a webhook from the configuration.
+    Credentials that last changed it or rotated its secret; `null` for a webhook from the
+    configuration.
     """
     url_set_by: NotRequired[str | None]
     """
@@ -6957,7 +7141,8 @@ class Webhook(TypedDict):
     """
     secret_set_by: NotRequired[str | None]
     """
-    Credentials that generated its current signing secret, and so have seen it; `null` for a webhook from the configuration.
+    Credentials that generated its current signing secret, and so have seen it; `null` for a
+    webhook from the configuration.
     """
     paused: bool
     """
@@ -6965,7 +7150,8 @@ class Webhook(TypedDict):
     """
     gone: bool
     """
-    Whether the receiver has responded with `410 Gone`. Events then wait until the webhook is resumed or gets another URL.
+    Whether the receiver has responded with `410 Gone`. Events then wait until the webhook is
+    resumed or gets another URL.
     """
     retry_at: NotRequired[str | None]
     """
@@ -6985,7 +7171,8 @@ class Webhook(TypedDict):
     """
     failed_events: int
     """
-    Number of undelivered events that were set aside because they kept failing, counted up to 10,000. They are not in `backlog`.
+    Number of undelivered events that were set aside because they kept failing, counted up to
+    10,000. They are not in `backlog`.
     """
     last_error: NotRequired[LastError | None]
 
@@ -6997,21 +7184,25 @@ class WebhookInput(TypedDict):
 
     url: NotRequired[str]
     """
-    URL that gets the events. Its address must be public, or in `events.allowed_networks`. Responses show only its origin.
-    It is required for a new webhook; without it, an existing one keeps its URL.
+    URL that gets the events. Its address must be public, or in `events.allowed_networks`.
+    Responses show only its origin. It is required for a new webhook; without it, an existing
+    one keeps its URL.
     """
     types: list[EventPattern]
     """
-    Event types, or patterns such as `product.*`. `*` omits `order.*` and `quantity.changed`, and `feed.gap` is always sent.
+    Event types, or patterns such as `product.*`. `*` omits `order.*` and `quantity.changed`,
+    and `feed.gap` is always sent.
     """
     window: NotRequired[int | None]
     """
-    Maximum number of concurrent requests. Without it, a new webhook gets 8, and an existing one keeps its window.
+    Maximum number of concurrent requests. Without it, a new webhook gets 8, and an existing one
+    keeps its window.
     """
     headers: NotRequired[WebhookInputHeaders]
     """
-    Up to five headers for every request, such as a gateway's token. Responses show only their names. Without this field, a webhook
-    keeps its headers; `{}` removes them. If it has any, a change of the URL requires this field.
+    Up to five headers for every request, such as a gateway's token. Responses show only their
+    names. Without this field, a webhook keeps its headers; `{}` removes them. If it has any, a
+    change of the URL requires this field.
     """
 
 
@@ -7068,13 +7259,15 @@ class ImportReport(TypedDict):
     """
     warnings: NotRequired[list[ShopFileWarning] | None]
     """
-    Findings from the comparison with the stored products, such as a change of status or a tenfold price.
+    Findings from the comparison with the stored products, such as a change of status or a
+    tenfold price.
     """
     file: NotRequired[ShopFileReport | None]
     missing: NotRequired[ImportMissing | None]
     changes: NotRequired[list[ProductChange] | None]
     """
-    In a dry run: the variants that would be created or changed, with their fields. These are the first 200 by SKU.
+    In a dry run: the variants that would be created or changed, with their fields. These
+    are the first 200 by SKU.
     """
     rejected: list[BadLine]
     """
@@ -7097,7 +7290,8 @@ class Action(TypedDict):
     """
     author_id: str
     """
-    Id of the author: `person:ID`, `key:ID`, `token:SUBJECT`, or `command:NAME` for the command line.
+    Id of the author: `person:ID`, `key:ID`, `token:SUBJECT`, or `command:NAME` for the command
+    line.
     """
     author_name: str
     """
@@ -7113,7 +7307,8 @@ class Action(TypedDict):
     """
     changes_stock: bool
     """
-    Whether it has changed quantities or stock settings, which an undo with `stock: true` reverts.
+    Whether it has changed quantities or stock settings, which an undo with `stock: true`
+    reverts.
     """
     example: NotRequired[ChangeSubject]
     """
@@ -7121,8 +7316,8 @@ class Action(TypedDict):
     """
     example_fields: NotRequired[list[str]]
     """
-    For an edit that has updated `example`, the names of the changed fields, as in a `FieldDiff`. Missing if their old and new values
-    exceed 64 KiB.
+    For an edit that has updated `example`, the names of the changed fields, as in a
+    `FieldDiff`. Missing if their old and new values exceed 64 KiB.
     """
     operation: NotRequired[BulkOperation]
     """
@@ -7153,8 +7348,8 @@ class ActionInput(TypedDict):
     """
     unchanged_since: NotRequired[str | None]
     """
-    `previewed_at` of the preview. A product is skipped if the part that would change has been edited after this time. An undo keeps
-    later changes anyway.
+    `previewed_at` of the preview. A product is skipped if the part that would change has been
+    edited after this time. An undo keeps later changes anyway.
     """
 
 
@@ -7212,7 +7407,8 @@ class Category(TypedDict):
     """
     in_menu: bool
     """
-    Whether a storefront should show the category in its menu. It has no effect on lists and filters.
+    Whether a storefront should show the category in its menu. It has no effect on lists and
+    filters.
     """
     featured: NotRequired[list[str]]
     """
@@ -7247,12 +7443,14 @@ class CategoryInput(TypedDict):
     """
     slug: NotRequired[str | None]
     """
-    Unique name for URLs: up to 200 lower-case letters of any script, digits and hyphens. The default is derived from the key.
-    The category's last 20 slugs keep working until another category takes them.
+    Unique name for URLs: up to 200 lower-case letters of any script, digits and hyphens. The
+    default is derived from the key. The category's last 20 slugs keep working until another
+    category takes them.
     """
     parent: NotRequired[str | None]
     """
-    Key of the parent, or `null` for the top level. The default is the key without its last part.
+    Key of the parent, or `null` for the top level. The default is the key without its last
+    part.
     """
     position: NotRequired[int | None]
     """
@@ -7307,7 +7505,8 @@ class ChangedJobs(TypedDict):
     """
     jobs: list[str]
     """
-    Jobs that this batch changes, oldest first. The list can be empty even if more batches follow.
+    Jobs that this batch changes, oldest first. The list can be empty even if more batches
+    follow.
     """
     left: list[SkippedJob]
     """
@@ -7326,7 +7525,8 @@ class ConfirmationInput(TypedDict):
 
     lines: NotRequired[ConfirmationInputLines]
     """
-    The paid lines, with at most the reserved quantity of each. The rest is released. Omit the field to confirm all lines.
+    The paid lines, with at most the reserved quantity of each. The rest is released. Omit the
+    field to confirm all lines.
     """
 
 
@@ -7362,13 +7562,15 @@ class FulfillmentInput(TypedDict):
     """
     location: NotRequired[str | None]
     """
-    Code of the location that ships them. By default, units leave from where they are allocated. Backordered units, and those of `lines`
-    that are missing from their shelf, leave from the first locations that have free units.
+    Code of the location that ships them. By default, units leave from where they are allocated.
+    Backordered units, and those of `lines` that are missing from their shelf, leave from the
+    first locations that have free units.
     """
     occurred_at: NotRequired[str | None]
     """
-    Time at which the parcel left; by default now. It must not be in the future. A location that was counted at or after this
-    time keeps its `on_hand`, because the count has already seen the change.
+    Time at which the parcel left; by default now. It must not be in the future. A location that
+    was counted at or after this time keeps its `on_hand`, because the count has already seen
+    the change.
     """
 
 
@@ -7383,13 +7585,15 @@ class ImportLine1(TypedDict):
     """
     warnings: NotRequired[list[ShopFileWarning] | None]
     """
-    Findings from the comparison with the stored products, such as a change of status or a tenfold price.
+    Findings from the comparison with the stored products, such as a change of status or a
+    tenfold price.
     """
     file: NotRequired[ShopFileReport | None]
     missing: NotRequired[ImportMissing | None]
     changes: NotRequired[list[ProductChange] | None]
     """
-    In a dry run: the variants that would be created or changed, with their fields. These are the first 200 by SKU.
+    In a dry run: the variants that would be created or changed, with their fields. These
+    are the first 200 by SKU.
     """
     error: NotRequired[Problem | None]
 
@@ -7440,11 +7644,13 @@ class Incident(TypedDict):
     """
     differences: list[Difference]
     """
-    Up to 15 properties that set the affected requests apart; empty if the traces show no symptom.
+    Up to 15 properties that set the affected requests apart; empty if the traces show no
+    symptom.
     """
     coincidences: list[str]
     """
-    Up to 15 waits, operations, attributes and log lines that changed at the onset. They can be causes, effects or unrelated.
+    Up to 15 waits, operations, attributes and log lines that changed at the onset. They can be
+    causes, effects or unrelated.
     """
     limitations: list[str]
     """
@@ -7503,22 +7709,25 @@ class Job(TypedDict):
     """
     producer: NotRequired[str | None]
     """
-    Credentials that enqueued the job or created its schedule, such as `key:ID`, or `role:NAME` for the SQL function; `null` for
-    other jobs.
+    Credentials that enqueued the job or created its schedule, such as `key:ID`, or `role:NAME`
+    for the SQL function; `null` for other jobs.
     """
     input: str
     """
-    Hash of the job's input, which is the unit of quarantine. Only jobs that process the same content, such as an image, share it.
+    Hash of the job's input, which is the unit of quarantine. Only jobs that process the same
+    content, such as an image, share it.
     """
     policy: Policy
     concurrency: NotRequired[Concurrency | None]
     blocked: bool
     """
-    Whether the job is due, but waits for a place of its concurrency key. Its `state` is `waiting`.
+    Whether the job is due, but waits for a slot of its concurrency key. Its `state` is
+    `waiting`.
     """
     blocked_by: NotRequired[str | None]
     """
-    The oldest job that has such a place; `null` unless this job is blocked, and for a moment before it is admitted.
+    The oldest job that has such a slot; `null` unless this job is blocked, and for a moment
+    before it is admitted.
     """
     attempt: int
     """
@@ -7590,7 +7799,8 @@ class JobInput(TypedDict):
     """
     args: NotRequired[Any]
     """
-    Arguments for the worker: any JSON value of at most 64 KiB. Put larger data into an object store, and send its key.
+    Arguments for the worker: any JSON value of at most 64 KiB. Put larger data into an object
+    store, and send its key.
     """
     priority: NotRequired[int | None]
     """
@@ -7619,7 +7829,8 @@ class JobPage(TypedDict):
 
     items: list[Job]
     """
-    Jobs, the newest first. A page can have fewer jobs than `limit`, or none, even if more pages follow.
+    Jobs, the newest first. A page can have fewer jobs than `limit`, or none, even if more pages
+    follow.
     """
     next_cursor: NotRequired[str | None]
     """
@@ -7673,7 +7884,8 @@ class Limit(TypedDict):
     fallback: Fallback
     servers: NotRequired[int | None]
     """
-    Number of servers for the fallback `share`. If it is missing, the registered servers are counted.
+    Number of servers for the fallback `share`. If it is missing, the registered servers are
+    counted.
     """
     shadow: bool
     """
@@ -7697,7 +7909,8 @@ class Limit(TypedDict):
 
 class LimitInput(TypedDict):
     """
-    Settings of a rate limit. The defaults apply to a new limit. In an update, omitted fields keep their values.
+    Settings of a rate limit. The defaults apply to a new limit. In an update, omitted fields keep
+    their values.
     """
 
     rate: NotRequired[Rate]
@@ -7711,8 +7924,8 @@ class LimitInput(TypedDict):
     quota: NotRequired[Quota]
     per: NotRequired[LimitPer]
     """
-    How requests are assigned to buckets. With the default, `check`, your applications check the limit themselves. With any other value,
-    the limit applies to this API's routes.
+    How requests are assigned to buckets. With the default, `check`, your applications check the
+    limit themselves. With any other value, the limit applies to this API's routes.
     """
     callers: NotRequired[LimitCallers]
     """
@@ -7724,7 +7937,8 @@ class LimitInput(TypedDict):
     """
     fallback: NotRequired[Fallback]
     """
-    Decision if the buckets are unavailable; default `deny`. On routes, the default is `share`, and `deny` is not allowed.
+    Decision if the buckets are unavailable; default `deny`. On routes, the default is `share`,
+    and `deny` is not allowed.
     """
     servers: NotRequired[int | None]
     """
@@ -7736,8 +7950,8 @@ class LimitInput(TypedDict):
     """
     durable: NotRequired[bool]
     """
-    Whether the buckets are in the database, whichever store `limiter.backend` selects. The default is false, except for a quota,
-    which is always durable.
+    Whether the buckets are in the database, whichever store `limiter.backend` selects. The
+    default is false, except for a quota, which is always durable.
     """
     parts: NotRequired[int | None]
     """
@@ -7745,7 +7959,8 @@ class LimitInput(TypedDict):
     """
     initial: NotRequired[InitialTokens]
     """
-    How many tokens a bucket has before its first use; default `auto`. On routes, it is always `full`.
+    How many tokens a bucket has before its first use; default `auto`. On routes, it is always
+    `full`.
     """
 
 
@@ -7760,7 +7975,8 @@ class LimitList(TypedDict):
     """
     routes: list[str]
     """
-    Routes to which a stored limit can apply. There are none if `limiter.enabled` is false, and then no limit applies to a route.
+    Routes to which a stored limit can apply. There are none if `limiter.enabled` is false, and
+    then no limit applies to a route.
     """
 
 
@@ -7787,7 +8003,8 @@ class Offer(TypedDict):
     """
     locale: NotRequired[str]
     """
-    With the parameter `locale`: the tag of the best locale that the shop has for it, or `und` if all texts are originals.
+    With the parameter `locale`: the tag of the best locale that the shop has for it, or `und`
+    if all texts are originals.
     """
     labels: NotRequired[dict[str, LabelGroup]]
     """
@@ -7796,17 +8013,19 @@ class Offer(TypedDict):
     price: Price
     lowest_prior_price: NotRequired[Money]
     """
-    With `details=true`: the lowest price of the 30 days before the sale began. It is missing unless the variant has been public
-    since the start of those days.
+    With `details=true`: the lowest price of the 30 days before the sale began. It is missing
+    unless the variant has been public since the start of those days.
     """
     partial_prior_price: NotRequired[PartialPriorPrice]
     """
-    With `details=true`, in place of `lowest_prior_price` for a variant that is new or was hidden for a week or more.
+    With `details=true`, in place of `lowest_prior_price` for a variant that is new or was
+    hidden for a week or more.
     """
     availability: Availability
     restock_expected_at: NotRequired[str]
     """
-    When the variant should be in stock again; only while it is on backorder, and the merchant's date has not passed.
+    When the variant should be in stock again; only while it is on backorder, and the merchant's
+    date has not passed.
     """
     can_order: NotRequired[bool]
     """
@@ -7818,7 +8037,8 @@ class Offer(TypedDict):
     """
     image: NotRequired[Image]
     """
-    With `details=true`: the first ready image that shows the variant, or else the first one of its product.
+    With `details=true`: the first ready image that shows the variant, or else the first one of
+    its product.
     """
 
 
@@ -7981,7 +8201,8 @@ class ScheduleDefinition(TypedDict):
 
 class SearchItem(ProductItem):
     """
-    A product in a search. Its `variant` is the best match, and its `price_range` covers the matching variants.
+    A product in a search. Its `variant` is the best match, and its `price_range` covers the
+    matching variants.
     """
 
     availability: Availability
@@ -8005,14 +8226,16 @@ class SearchPage(TypedDict):
     """
     similar: list[SearchItem]
     """
-    Products that meet the filters but lack one of the words in `q`, or match less well than the items, for example only in their
-    description. They fill the first page up to `limit`, best first, and are not counted in `total` or the facets.
+    Products that meet the filters but lack one of the words in `q`, or match less well than the
+    items, for example only in their description. They fill the first page up to `limit`, best
+    first, and are not counted in `total` or the facets.
     """
     category: NotRequired[SearchedCategory | None]
     unmatched_filters: list[UnmatchedFilter]
     """
-    Each `category`, `attribute`, `slug` and `sku` of the request that no active product has, whatever the text and the other filters.
-    Also each `attribute_min` and `attribute_max` whose attribute has no numbers, and such conditions in `rule`.
+    Each `category`, `attribute`, `slug` and `sku` of the request that no active product has,
+    whatever the text and the other filters. Also each `attribute_min` and `attribute_max` whose
+    attribute has no numbers, and such conditions in `rule`.
     """
     facets: list[Facet]
     """
@@ -8021,11 +8244,13 @@ class SearchPage(TypedDict):
     price_range: NotRequired[PriceRange | None]
     corrected_words: list[Correction]
     """
-    Words of `q` that look like typos, with the words that were used instead. Both are in lower case and without accents.
+    Words of `q` that look like typos, with the words that were used instead. Both are in lower
+    case and without accents.
     """
     dropped_words: list[str]
     """
-    Words of `q` that were left out, because no product has all words. Small words such as `for` are optional, and are not listed.
+    Words of `q` that were left out, because no product has all words. Small words such as `for`
+    are optional, and are not listed.
     """
     next_cursor: NotRequired[str | None]
     """
@@ -8041,7 +8266,8 @@ class StoredWebhook(TypedDict):
     webhook: Webhook
     secret: NotRequired[str | None]
     """
-    The secret that signs the requests. It is shown only once, so it is `null` if the webhook keeps its secret.
+    The secret that signs the requests. It is shown only once, so it is `null` if the webhook
+    keeps its secret.
     """
 
 
@@ -8056,11 +8282,13 @@ class TranslationPage(TypedDict):
     """
     counts: NotRequired[TranslationCounts]
     """
-    With `count=true`, the matching texts in this part of the catalog. Add up the counts of all pages.
+    With `count=true`, the matching texts in this part of the catalog. Add up the counts of all
+    pages.
     """
     next_cursor: NotRequired[str | None]
     """
-    Value of `cursor` for the next page; `null` on the last page. Even an empty page can have a successor.
+    Value of `cursor` for the next page; `null` on the last page. Even an empty page can have a
+    successor.
     """
 
 
@@ -8071,12 +8299,14 @@ class VariantInput(TypedDict):
 
     sku: str
     """
-    Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
-    Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+    Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces
+    at the ends. It is normalized to Unicode NFC. If it changes, the stock and the unshipped
+    orders move along, unless carts hold units.
     """
     options: NotRequired[VariantInputOptions]
     """
-    Its value for each of at most 8 options. No other variant of the product may have the same values.
+    Its value for each of at most 8 options. No other variant of the product may have the same
+    values.
     """
     position: NotRequired[int | None]
     """
@@ -8084,7 +8314,8 @@ class VariantInput(TypedDict):
     """
     enabled: NotRequired[bool]
     """
-    Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant.
+    Whether it is for sale while its product is active; the default is `true`. Shoppers do not
+    see a disabled variant.
     """
     description: NotRequired[str]
     """
@@ -8097,12 +8328,13 @@ class VariantInput(TypedDict):
     sale: NotRequired[Sale | None]
     markets: NotRequired[VariantInputMarkets]
     """
-    Its own prices, and whether it is for sale, by the key of a market. A write changes only the markets that it names, and `null`
-    removes an entry.
+    Its own prices, and whether it is for sale, by the key of a market. A write changes only the
+    markets that it names, and `null` removes an entry.
     """
     cost: NotRequired[int | None]
     """
-    The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+    The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write`
+    can see it.
     """
     barcode: NotRequired[str | None]
     """
@@ -8114,12 +8346,14 @@ class VariantInput(TypedDict):
     """
     track_stock: NotRequired[bool]
     """
-    Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units.
+    Whether stock is tracked; the default is `true`. If not, the variant is always available,
+    and reservations move no units.
     """
     components: NotRequired[VariantInputComponents]
     """
-    At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
-    ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
+    At most 16 other variants that make up one unit of this one. Such a bundle has no stock of
+    its own, and its `track_stock` is ignored. A component can be disabled or belong to a draft,
+    but it cannot be a bundle.
     """
     image_ids: NotRequired[VariantInputImageIds]
     """
@@ -8131,7 +8365,8 @@ class VariantInput(TypedDict):
     """
     private_attributes: NotRequired[Attributes]
     """
-    Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`. They cannot be searched.
+    Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`.
+    They cannot be searched.
     """
     stock: NotRequired[VariantCount]
 
@@ -8143,8 +8378,9 @@ class VariantPatch(TypedDict):
 
     sku: NotRequired[str]
     """
-    Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
-    Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+    Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces
+    at the ends. It is normalized to Unicode NFC. If it changes, the stock and the unshipped
+    orders move along, unless carts hold units.
     """
     options: NotRequired[dict[str, Any] | None]
     """
@@ -8156,7 +8392,8 @@ class VariantPatch(TypedDict):
     """
     enabled: NotRequired[bool]
     """
-    Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant.
+    Whether it is for sale while its product is active; the default is `true`. Shoppers do not
+    see a disabled variant.
     """
     description: NotRequired[str]
     """
@@ -8173,7 +8410,8 @@ class VariantPatch(TypedDict):
     """
     cost: NotRequired[int | None]
     """
-    The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+    The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write`
+    can see it.
     """
     barcode: NotRequired[str | None]
     """
@@ -8185,12 +8423,14 @@ class VariantPatch(TypedDict):
     """
     track_stock: NotRequired[bool]
     """
-    Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units.
+    Whether stock is tracked; the default is `true`. If not, the variant is always available,
+    and reservations move no units.
     """
     components: NotRequired[list[Component] | None]
     """
-    At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
-    ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
+    At most 16 other variants that make up one unit of this one. Such a bundle has no stock of
+    its own, and its `track_stock` is ignored. A component can be disabled or belong to a draft,
+    but it cannot be a bundle.
     """
     image_ids: NotRequired[list[str] | None]
     """
@@ -8211,7 +8451,8 @@ class VariantPatch(TypedDict):
     """
     version: NotRequired[int | None]
     """
-    The variant's `version` as you have read it. The change fails with 412 if the variant has been edited since.
+    The variant's `version` as you have read it. The change fails with 412 if the variant has
+    been edited since.
     """
 
 
@@ -8230,7 +8471,8 @@ class ActionPreview(TypedDict):
     """
     checked: int
     """
-    Number of products that the other fields cover. It is below `total` if the preview has run out of time.
+    Number of products that the other fields cover. It is below `total` if the preview has run
+    out of time.
     """
     changed: int
     """
@@ -8246,20 +8488,24 @@ class ActionPreview(TypedDict):
     """
     missed_by_market: NotRequired[dict[str, int]]
     """
-    Number of variants that a sale will miss, by the key of each market that has any. For `start_sale`, they are for sale there but
-    will not get this sale, for example because they have their own price. For `end_sale`, they keep another sale there.
+    Number of variants that a sale will miss, by the key of each market that has any. For
+    `start_sale`, they are for sale there but will not get this sale, for example because they
+    have their own price. For `end_sale`, they keep another sale there.
     """
     products: list[PreviewedProduct]
     """
-    The first 50 products by id, each with its old and new prices. To see the others, preview 50 `product_ids` at a time.
+    The first 50 products by id, each with its old and new prices. To see the others, preview 50
+    `product_ids` at a time.
     """
     product_ids: NotRequired[list[str]]
     """
-    For an undo, the ids of the first 25,000 checked products and categories. Send some of them back to leave out the others.
+    For an undo, the ids of the first 25,000 checked products and categories. Send some of them
+    back to leave out the others.
     """
     raised_product_ids: NotRequired[list[str]]
     """
-    For `start_sale`, the ids of all checked products for which shoppers would pay more at once, in the shop or in any market.
+    For `start_sale`, the ids of all checked products for which shoppers would pay more at once,
+    in the shop or in any market.
     """
     changes: list[CatalogChange]
     """
@@ -8294,8 +8540,8 @@ class LocaleInput(TypedDict):
     status: NotRequired[LocaleStatus | None]
     labels: NotRequired[LocaleInputLabels]
     """
-    The labels to change, by the name of their option or attribute in any case. `null` removes all labels of a name. A locale can have
-    20,000 labels with 4 MiB in all.
+    The labels to change, by the name of their option or attribute in any case. `null` removes
+    all labels of a name. A locale can have 20,000 labels with 4 MiB in all.
     """
     tag: NotRequired[str | None]
     """
@@ -8318,17 +8564,20 @@ class ProductInput(TypedDict):
     """
     slug: NotRequired[str]
     """
-    Unique name for URLs: up to 200 letters and digits of any script, `-`, `_`, `.` and `~`. It cannot be a UUID. If it is missing or
-    empty, it is derived from the name. Earlier slugs keep working until another product takes them.
+    Unique name for URLs: up to 200 letters and digits of any script, `-`, `_`, `.` and `~`. It
+    cannot be a UUID. If it is missing or empty, it is derived from the name. Earlier slugs keep
+    working until another product takes them.
     """
     description: NotRequired[str]
     """
-    Description as plain text: at most 50,000 characters. If it is empty, it is derived from `description_html`.
+    Description as plain text: at most 50,000 characters. If it is empty, it is derived from
+    `description_html`.
     """
     description_html: NotRequired[str | None]
     """
-    Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. Changing
-    only `description` removes it, and changing only this field replaces `description`.
+    Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames
+    and forms are removed. Changing only `description` removes it, and changing only this field
+    replaces `description`.
     """
     seo_title: NotRequired[str | None]
     """
@@ -8344,28 +8593,33 @@ class ProductInput(TypedDict):
     """
     categories: NotRequired[list[str] | None]
     """
-    Keys of at most 32 categories, each with 1 to 200 characters. The first one is the main category. A missing category is created,
-    and `Men/Tops` also creates its parent `Men`.
+    Keys of at most 32 categories, each with 1 to 200 characters. The first one is the main
+    category. A missing category is created, and `Men/Tops` also creates its parent `Men`.
     """
     options: NotRequired[list[ProductOption] | None]
     """
-    The order of at most 8 options and of their values. Names and values that no variant has are dropped, and missing ones are added.
+    The order of at most 8 options and of their values. Names and values that no variant has are
+    dropped, and missing ones are added.
     """
     attributes: NotRequired[Attributes]
     """
-    At most 64 further properties. Names have 1 to 64 characters and no `:`. Values are strings, numbers, booleans or lists.
+    At most 64 further properties. Names have 1 to 64 characters and no `:`. Values are strings,
+    numbers, booleans or lists.
     """
     private_attributes: NotRequired[Attributes]
     """
-    Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`. They cannot be searched.
+    Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`.
+    They cannot be searched.
     """
     currency: NotRequired[str | None]
     """
-    ISO 4217 code of the currency of the amounts. It sets the shop's currency if there is none yet, and must otherwise equal it.
+    ISO 4217 code of the currency of the amounts. It sets the shop's currency if there is none
+    yet, and must otherwise equal it.
     """
     variants: NotRequired[list[VariantInput] | None]
     """
-    The variants. Leave it out to state the fields of a single variant, such as `sku` and `regular_price`, at the top level.
+    The variants. Leave it out to state the fields of a single variant, such as `sku` and
+    `regular_price`, at the top level.
     """
     translations: NotRequired[dict[str, Any] | None]
     """
@@ -8373,12 +8627,14 @@ class ProductInput(TypedDict):
     """
     sku: NotRequired[str]
     """
-    Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
-    Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+    Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces
+    at the ends. It is normalized to Unicode NFC. If it changes, the stock and the unshipped
+    orders move along, unless carts hold units.
     """
     enabled: NotRequired[bool]
     """
-    Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant.
+    Whether it is for sale while its product is active; the default is `true`. Shoppers do not
+    see a disabled variant.
     """
     regular_price: NotRequired[int]
     """
@@ -8387,12 +8643,13 @@ class ProductInput(TypedDict):
     sale: NotRequired[Sale | None]
     markets: NotRequired[ProductInputMarkets]
     """
-    Its own prices, and whether it is for sale, by the key of a market. A write changes only the markets that it names, and `null`
-    removes an entry.
+    Its own prices, and whether it is for sale, by the key of a market. A write changes only the
+    markets that it names, and `null` removes an entry.
     """
     cost: NotRequired[int | None]
     """
-    The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+    The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write`
+    can see it.
     """
     barcode: NotRequired[str | None]
     """
@@ -8404,12 +8661,14 @@ class ProductInput(TypedDict):
     """
     track_stock: NotRequired[bool]
     """
-    Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units.
+    Whether stock is tracked; the default is `true`. If not, the variant is always available,
+    and reservations move no units.
     """
     components: NotRequired[list[Component] | None]
     """
-    At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
-    ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
+    At most 16 other variants that make up one unit of this one. Such a bundle has no stock of
+    its own, and its `track_stock` is ignored. A component can be disabled or belong to a draft,
+    but it cannot be a bundle.
     """
     stock: NotRequired[VariantCount]
 
@@ -8429,8 +8688,8 @@ class ProductList(TypedDict):
     """
     unmatched_filters: list[UnmatchedFilter]
     """
-    Each `category`, `id`, `sku` and `slug` of the request that no product has, whatever the other filters. Only products with a
-    requested status that the caller may see count.
+    Each `category`, `id`, `sku` and `slug` of the request that no product has, whatever the
+    other filters. Only products with a requested status that the caller may see count.
     """
 
 
@@ -8445,17 +8704,20 @@ class ProductPatch(TypedDict):
     """
     slug: NotRequired[str]
     """
-    Unique name for URLs: up to 200 letters and digits of any script, `-`, `_`, `.` and `~`. It cannot be a UUID. If it is missing or
-    empty, it is derived from the name. Earlier slugs keep working until another product takes them.
+    Unique name for URLs: up to 200 letters and digits of any script, `-`, `_`, `.` and `~`. It
+    cannot be a UUID. If it is missing or empty, it is derived from the name. Earlier slugs keep
+    working until another product takes them.
     """
     description: NotRequired[str]
     """
-    Description as plain text: at most 50,000 characters. If it is empty, it is derived from `description_html`.
+    Description as plain text: at most 50,000 characters. If it is empty, it is derived from
+    `description_html`.
     """
     description_html: NotRequired[str | None]
     """
-    Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. Changing
-    only `description` removes it, and changing only this field replaces `description`.
+    Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames
+    and forms are removed. Changing only `description` removes it, and changing only this field
+    replaces `description`.
     """
     seo_title: NotRequired[str | None]
     """
@@ -8471,12 +8733,13 @@ class ProductPatch(TypedDict):
     """
     categories: NotRequired[list[str] | None]
     """
-    Keys of at most 32 categories, each with 1 to 200 characters. The first one is the main category. A missing category is created,
-    and `Men/Tops` also creates its parent `Men`.
+    Keys of at most 32 categories, each with 1 to 200 characters. The first one is the main
+    category. A missing category is created, and `Men/Tops` also creates its parent `Men`.
     """
     options: NotRequired[list[ProductOption] | None]
     """
-    The order of at most 8 options and of their values. Names and values that no variant has are dropped, and missing ones are added.
+    The order of at most 8 options and of their values. Names and values that no variant has are
+    dropped, and missing ones are added.
     """
     attributes: NotRequired[dict[str, Any] | None]
     """
@@ -8492,8 +8755,8 @@ class ProductPatch(TypedDict):
     """
     variants: NotRequired[list[VariantPatch] | None]
     """
-    Variants to change, each found by its `id` or else by its `sku`, and variants to add. If the product has only one, its fields can
-    stand at the top level instead.
+    Variants to change, each found by its `id` or else by its `sku`, and variants to add. If the
+    product has only one, its fields can stand at the top level instead.
     """
     remove_variants: NotRequired[list[str] | None]
     """
@@ -8505,12 +8768,14 @@ class ProductPatch(TypedDict):
     """
     sku: NotRequired[str]
     """
-    Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
-    Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+    Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces
+    at the ends. It is normalized to Unicode NFC. If it changes, the stock and the unshipped
+    orders move along, unless carts hold units.
     """
     enabled: NotRequired[bool]
     """
-    Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant.
+    Whether it is for sale while its product is active; the default is `true`. Shoppers do not
+    see a disabled variant.
     """
     regular_price: NotRequired[int]
     """
@@ -8523,7 +8788,8 @@ class ProductPatch(TypedDict):
     """
     cost: NotRequired[int | None]
     """
-    The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+    The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write`
+    can see it.
     """
     barcode: NotRequired[str | None]
     """
@@ -8535,12 +8801,14 @@ class ProductPatch(TypedDict):
     """
     track_stock: NotRequired[bool]
     """
-    Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units.
+    Whether stock is tracked; the default is `true`. If not, the variant is always available,
+    and reservations move no units.
     """
     components: NotRequired[list[Component] | None]
     """
-    At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
-    ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
+    At most 16 other variants that make up one unit of this one. Such a bundle has no stock of
+    its own, and its `track_stock` is ignored. A component can be disabled or belong to a draft,
+    but it cannot be a bundle.
     """
     stock: NotRequired[VariantCount]
 

@@ -1143,7 +1143,7 @@ export class Operations extends Transport {
   /**
    * Delete a product (`DELETE /v1/products/{product}`).
    *
-   * Deletes it with all its variants and images. `If-Match` must name its present `version`, so that nobody deletes what they have not
+   * Deletes it with all its variants and images. `If-Match` must name its current `version`, so that nobody deletes what they have not
    * seen. The slug and the SKUs can be used again. The stock is written off, so a product that has units at any location also requires
    * the scope `stock:write`. A product cannot be deleted while a variant is in a cart, in an unshipped order or in a bundle of another
    * product.

@@ -13,7 +13,8 @@ export interface paths {
         };
         /**
          * Check that the process is alive
-         * @description The check does not include the database, because restarting this process would not fix a database problem.
+         * @description The check does not include the database, because restarting this process would not fix a
+         *     database problem.
          */
         get: operations["get_health"];
         put?: never;
@@ -33,8 +34,8 @@ export interface paths {
         };
         /**
          * Download an image rendition
-         * @description The URL depends on the content, so the file can be cached forever. A single byte range is supported (RFC 9110 §14); a request
-         *     for several ranges returns the whole file.
+         * @description The URL depends on the content, so the file can be cached forever. A single byte range is
+         *     supported (RFC 9110 §14); a request for several ranges returns the whole file.
          */
         get: operations["get_rendition"];
         put?: never;
@@ -54,8 +55,8 @@ export interface paths {
         };
         /**
          * Get metrics in the Prometheus text format
-         * @description No credentials are required on a separate address for metrics. If the server listens on a loopback address only, they are required only
-         *     for a request that a proxy has forwarded.
+         * @description No credentials are required on a separate address for metrics. If the server listens on a
+         *     loopback address only, they are required only for a request that a proxy has forwarded.
          */
         get: operations["get_metrics"];
         put?: never;
@@ -92,9 +93,10 @@ export interface paths {
         };
         /**
          * Check that the server can handle requests
-         * @description The server is ready if the database responds, the schema is up to date, no damage has been found in the database, and the server is not
-         *     shutting down. A server that is still building its search index waits for it only while another server has an index. During a database
-         *     outage, the server stays ready as long as it can return cached products.
+         * @description The server is ready if the database responds, the schema is up to date, no damage has been found
+         *     in the database, and the server is not shutting down. A server that is still building its search
+         *     index waits for it only while another server has an index. During a database outage, the server
+         *     stays ready as long as it can return cached products.
          */
         get: operations["get_readiness"];
         put?: never;
@@ -114,15 +116,17 @@ export interface paths {
         };
         /**
          * List the actions of the last 90 days
-         * @description An action is one save, import, bulk change or undo. A save or an import that changes nothing is not listed.
+         * @description An action is one save, import, bulk change or undo. A save or an import that changes nothing is
+         *     not listed.
          */
         get: operations["list_actions"];
         put?: never;
         /**
          * Start a bulk change or an undo
-         * @description The action runs in the background, survives a restart, and changes each product once. Poll its URL until `progress.finished` is true,
-         *     and then list what it has skipped. To restore a deleted product, undo its deletion. `delete` skips products that have units, unless you
-         *     also have the scope `stock:write`. An undo with `stock: true` requires that scope.
+         * @description The action runs in the background, survives a restart, and changes each product once. Poll its
+         *     URL until `progress.finished` is true, and then list what it has skipped. To restore a deleted
+         *     product, undo its deletion. `delete` skips products that have units, unless you also have the
+         *     scope `stock:write`. An undo with `stock: true` requires that scope.
          *
          *     Send an `Idempotency-Key`, so that a retry does not raise the prices a second time.
          */
@@ -144,8 +148,8 @@ export interface paths {
         put?: never;
         /**
          * Preview a bulk change or an undo
-         * @description Counts what would change, shows a sample, and warns of surprising prices. It writes nothing. It takes no locks either, so it cannot
-         *     foresee that a cart, an order or a bundle prevents a change.
+         * @description Counts what would change, shows a sample, and warns of surprising prices. It writes nothing. It
+         *     takes no locks either, so it cannot foresee that a cart, an order or a bundle prevents a change.
          */
         post: operations["preview_action"];
         delete?: never;
@@ -182,8 +186,9 @@ export interface paths {
         put?: never;
         /**
          * Cancel a bulk change or an undo
-         * @description After the response, the action changes no more products. Those that it has already changed stay so until you undo it. An action that has
-         *     finished is returned as it is. This also works while the switch `read-only` is enabled.
+         * @description After the response, the action changes no more products. Those that it has already changed stay
+         *     so until you undo it. An action that has finished is returned as it is. This also works while
+         *     the switch `read-only` is enabled.
          */
         post: operations["cancel_action"];
         delete?: never;
@@ -201,7 +206,8 @@ export interface paths {
         };
         /**
          * List an action's changes
-         * @description They are sorted by product id. `limit` counts products, and an import can change a product more than once.
+         * @description They are sorted by product id. `limit` counts products, and an import can change a product more
+         *     than once.
          */
         get: operations["list_action_changes"];
         put?: never;
@@ -221,7 +227,8 @@ export interface paths {
         };
         /**
          * List the changes that a bulk change or an undo has skipped
-         * @description `limit` counts products, each of which can have several skipped fields. The list is final once the action has finished.
+         * @description `limit` counts products, each of which can have several skipped fields. The list is final once
+         *     the action has finished.
          */
         get: operations["list_skipped_changes"];
         put?: never;
@@ -243,8 +250,8 @@ export interface paths {
         put?: never;
         /**
          * Investigate alerts
-         * @description This is a webhook for Alertmanager. For each firing alert, the server investigates the alert's service in the telemetry that it holds. A
-         *     repeated notification does not open a second incident.
+         * @description This is a webhook for Alertmanager. For each firing alert, the server investigates the alert's
+         *     service in the telemetry that it holds. A repeated notification does not open a second incident.
          */
         post: operations["investigate_alerts"];
         delete?: never;
@@ -262,10 +269,12 @@ export interface paths {
         };
         /**
          * List the audit log
-         * @description To copy the log to another system, poll with `sort=oldest`, and pass the `id` of the last entry that you have stored as `cursor`. You
-         *     then get each entry exactly once. The cursor never expires, and also works after a restore.
+         * @description To copy the log to another system, poll with `sort=oldest`, and pass the `id` of the last entry
+         *     that you have stored as `cursor`. You then get each entry exactly once. The cursor never
+         *     expires, and also works after a restore.
          *
-         *     Without `catalog:write`, the entries about markets have no target and no details, and a market as `target` gets 403.
+         *     Without `catalog:write`, the entries about markets have no target and no details, and a market
+         *     as `target` gets 403.
          */
         get: operations["list_audit_entries"];
         put?: never;
@@ -285,9 +294,10 @@ export interface paths {
         };
         /**
          * Get prices and availability, for example for a cart
-         * @description The response comes from the database, not from a cache, and the database's clock decides whether a sale applies. Callers without
-         *     `catalog:write` see only variants that are for sale. Each `quantity` is checked on its own, so only a reservation shows whether there is
-         *     enough for a bundle and for one of its components together.
+         * @description The response comes from the database, not from a cache, and the database's clock decides whether
+         *     a sale applies. Callers without `catalog:write` see only variants that are for sale. Each
+         *     `quantity` is checked on its own, so only a reservation shows whether there is enough for a
+         *     bundle and for one of its components together.
          */
         get: operations["get_availability"];
         put?: never;
@@ -307,14 +317,16 @@ export interface paths {
         };
         /**
          * Export all products
-         * @description The response has one product with its variants per line, sorted by id. An import with `replace=true` restores their fields. If the
-         *     database fails during the export or a product is unreadable, the connection is closed, so that the client can detect an incomplete
-         *     export. Only callers with `catalog:write` get drafts, disabled variants, `private_attributes`, `components`, `cost`, `markets` and sales
-         *     that are not in effect.
+         * @description The response has one product with its variants per line, sorted by id. An import with
+         *     `replace=true` restores their fields. If the database fails during the export or a product is
+         *     unreadable, the connection is closed, so that the client can detect an incomplete export. Only
+         *     callers with `catalog:write` get drafts, disabled variants, `private_attributes`, `components`,
+         *     `cost`, `markets` and sales that are not in effect.
          *
-         *     With `format=csv`, the response has one row per variant for spreadsheets. You can import it again with any subset of its columns.
-         *     Callers with `stock:read` also get the units on hand as `exported_quantity`, and an empty column `quantity` for new values.
-         *     The column `exported_at` keeps those values from being applied twice.
+         *     With `format=csv`, the response has one row per variant for spreadsheets. You can import it
+         *     again with any subset of its columns. Callers with `stock:read` also get the units on hand as
+         *     `exported_quantity`, and an empty column `quantity` for new values. The column `exported_at`
+         *     keeps those values from being applied twice.
          */
         get: operations["export_catalog"];
         put?: never;
@@ -336,19 +348,22 @@ export interface paths {
         put?: never;
         /**
          * Import products
-         * @description The body is NDJSON, or up to 256 MiB of CSV: Stanchion's own format, or a product export from Shopify or WooCommerce. The format is
-         *     detected from the first bytes. You can also send a Shopify inventory CSV, which requires the scope `stock:write`. Without
-         *     that scope, a row fails if it would change the units or the backorder limit of an existing variant.
+         * @description The body is NDJSON, or up to 256 MiB of CSV: Stanchion's own format, or a product export from
+         *     Shopify or WooCommerce. The format is detected from the first bytes. You can also send a Shopify
+         *     inventory CSV, which requires the scope `stock:write`. Without that scope, a row fails if it
+         *     would change the units or the backorder limit of an existing variant.
          *
-         *     Send the parts of a split export as the `file` parts of one form. If the columns of a file are not understood, or if a price or a
-         *     quantity would be dropped, nothing is imported. The problem then lists the `columns`, with proposals for `map`.
+         *     Send the parts of a split export as the `file` parts of one form. If the columns of a file are
+         *     not understood, or if a price or a quantity would be dropped, nothing is imported. The problem
+         *     then lists the `columns`, with proposals for `map`.
          *
-         *     NDJSON has one product per line, of at most 16 MiB. A line whose `id`, `slug` or SKUs name a product is a JSON Merge Patch (RFC 7396):
-         *     it changes only the fields and variants that it contains, so `{"sku": "A", "regular_price": 900}` changes one variant. Any other line
-         *     creates a product. A line that names several products is rejected, and so is one with `stock`.
+         *     NDJSON has one product per line, of at most 16 MiB. A line whose `id`, `slug` or SKUs name a
+         *     product is a JSON Merge Patch (RFC 7396): it changes only the fields and variants that it
+         *     contains, so `{"sku": "A", "regular_price": 900}` changes one variant. Any other line creates a
+         *     product. A line that names several products is rejected, and so is one with `stock`.
          *
-         *     The response is a stream: read it while sending the request. It has one line for each rejected line and ends with a line that contains
-         *     the `summary`, which counts variants.
+         *     The response is a stream: read it while sending the request. It has one line for each rejected
+         *     line and ends with a line that contains the `summary`, which counts variants.
          */
         post: operations["import_catalog"];
         delete?: never;
@@ -366,8 +381,8 @@ export interface paths {
         };
         /**
          * List categories, sorted by key
-         * @description Callers without `catalog:write` see only categories that have an active product or a rule, directly or in a descendant, and only
-         *     active products in `featured`.
+         * @description Callers without `catalog:write` see only categories that have an active product or a rule,
+         *     directly or in a descendant, and only active products in `featured`.
          */
         get: operations["list_categories"];
         put?: never;
@@ -387,13 +402,14 @@ export interface paths {
         };
         /**
          * Get a category
-         * @description You can pass the category's slug or one of its old slugs instead of its key. The response is not cached, so a storefront should list the
-         *     categories instead.
+         * @description You can pass the category's slug or one of its old slugs instead of its key. The response is not
+         *     cached, so a storefront should list the categories instead.
          */
         get: operations["get_category"];
         /**
          * Create or update a category
-         * @description Send `null` to reset a field. A new category `Men/Tops` gets the parent `Men`, which is created if it is missing.
+         * @description Send `null` to reset a field. A new category `Men/Tops` gets the parent `Men`, which is created
+         *     if it is missing.
          */
         put: operations["put_category"];
         post?: never;
@@ -406,8 +422,8 @@ export interface paths {
         head?: never;
         /**
          * Update some fields of a category
-         * @description The body is a JSON Merge Patch (RFC 7396), except that `rule` is replaced as a whole. A new `parent` moves the category with its
-         *     descendants, and changes no product.
+         * @description The body is a JSON Merge Patch (RFC 7396), except that `rule` is replaced as a whole. A new
+         *     `parent` moves the category with its descendants, and changes no product.
          */
         patch: operations["update_category"];
         trace?: never;
@@ -421,8 +437,9 @@ export interface paths {
         };
         /**
          * Get changes
-         * @description Waits until there is a change or the wait time is over. A client that keeps following `next_cursor` gets every committed change at least
-         *     once. To copy the data, get a cursor with `after=now`, read the export, then read the changes since the cursor.
+         * @description Waits until there is a change or the wait time is over. A client that keeps following
+         *     `next_cursor` gets every committed change at least once. To copy the data, get a cursor with
+         *     `after=now`, read the export, then read the changes since the cursor.
          */
         get: operations["list_changes"];
         put?: never;
@@ -444,8 +461,9 @@ export interface paths {
         get: operations["get_drill"];
         /**
          * Inject a fault into a demo server
-         * @description The server sends normal traffic to itself for 12 minutes. The fault starts once this traffic has run without a fault for 40 seconds, and
-         *     ends after five minutes. A second request replaces the fault and extends the traffic without a gap.
+         * @description The server sends normal traffic to itself for 12 minutes. The fault starts once this traffic has
+         *     run without a fault for 40 seconds, and ends after five minutes. A second request replaces the
+         *     fault and extends the traffic without a gap.
          */
         put: operations["put_drill"];
         post?: never;
@@ -466,8 +484,9 @@ export interface paths {
         put?: never;
         /**
          * Create the first owner
-         * @description This needs the link that `stanchion serve` prints to a terminal while the database has no people and no API keys, and starts a session.
-         *     Only the process that has printed the link accepts it. Once there is a person or an API key, every link gets 404.
+         * @description This needs the link that `stanchion serve` prints to a terminal while the database has no people
+         *     and no API keys, and starts a session. Only the process that has printed the link accepts it.
+         *     Once there is a person or an API key, every link gets 404.
          */
         post: operations["create_first_owner"];
         delete?: never;
@@ -505,16 +524,17 @@ export interface paths {
         };
         /**
          * Get a product image
-         * @description Callers without `catalog:write` see only the images of public products, and none that shows only disabled variants. `renditions` grows
-         *     while the image is being processed: JPEG renditions come first, then WebP. A failed image has the reason in `failure`.
+         * @description Callers without `catalog:write` see only the images of public products, and none that shows only
+         *     disabled variants. `renditions` grows while the image is being processed: JPEG renditions come
+         *     first, then WebP. A failed image has the reason in `failure`.
          */
         get: operations["get_image"];
         put?: never;
         post?: never;
         /**
          * Delete a product image
-         * @description It also leaves the `image_ids` of all variants. The URLs of its renditions may keep working for a while. For 30 days, you
-         *     can restore it by undoing the action with `POST /v1/actions`.
+         * @description It also leaves the `image_ids` of all variants. The URLs of its renditions may keep working for
+         *     a while. For 30 days, you can restore it by undoing the action with `POST /v1/actions`.
          */
         delete: operations["delete_image"];
         options?: never;
@@ -589,17 +609,19 @@ export interface paths {
         };
         /**
          * List jobs
-         * @description Sorted by creation time, newest first. Finished jobs are included. A page ends early after about 1 MB.
+         * @description Sorted by creation time, newest first. Finished jobs are included. A page ends early after about
+         *     1 MB.
          */
         get: operations["list_jobs"];
         put?: never;
         /**
          * Enqueue a job
-         * @description An acknowledged job is never lost: it ends as completed, dead or cancelled. The trace of this request continues in the
-         *     worker. With an `Idempotency-Key`, a retry returns the first response and does not enqueue a second job.
+         * @description An acknowledged job is never lost: it ends as completed, dead or cancelled. The trace of this
+         *     request continues in the worker. With an `Idempotency-Key`, a retry returns the first response
+         *     and does not enqueue a second job.
          *
-         *     The kind `image.import` belongs in the queue `images` and also needs the scope `catalog:write`. Internal kinds, such as
-         *     `message.invalid`, get 403.
+         *     The kind `image.import` belongs in the queue `images` and also needs the scope `catalog:write`.
+         *     Internal kinds, such as `message.invalid`, get 403.
          */
         post: operations["enqueue_job"];
         delete?: never;
@@ -619,8 +641,9 @@ export interface paths {
         put?: never;
         /**
          * Enqueue several jobs
-         * @description Valid jobs are enqueued in one transaction, and an invalid job does not affect the others. If the status is not 200, no job was
-         *     enqueued. With an `Idempotency-Key`, a retry returns the first response and enqueues nothing.
+         * @description Valid jobs are enqueued in one transaction, and an invalid job does not affect the others. If
+         *     the status is not 200, no job was enqueued. With an `Idempotency-Key`, a retry returns the first
+         *     response and enqueues nothing.
          */
         post: operations["enqueue_jobs"];
         delete?: never;
@@ -640,8 +663,8 @@ export interface paths {
         put?: never;
         /**
          * Cancel several jobs
-         * @description Cancels unfinished jobs in the same way as `POST /v1/jobs/{id}/cancel`. A filter must name a `queue`. Repeat the request with
-         *     `next_cursor` until it is `null`.
+         * @description Cancels unfinished jobs in the same way as `POST /v1/jobs/{id}/cancel`. A filter must name a
+         *     `queue`. Repeat the request with `next_cursor` until it is `null`.
          */
         post: operations["cancel_jobs"];
         delete?: never;
@@ -661,8 +684,8 @@ export interface paths {
         put?: never;
         /**
          * Complete several jobs
-         * @description Each job has its own result. A job with an expired lease or an invalid item does not affect the others. Repeating the request is
-         *     safe.
+         * @description Each job has its own result. A job with an expired lease or an invalid item does not affect the
+         *     others. Repeating the request is safe.
          */
         post: operations["complete_jobs"];
         delete?: never;
@@ -682,8 +705,8 @@ export interface paths {
         put?: never;
         /**
          * Discard several dead letters
-         * @description Discards dead letters in the same way as `POST /v1/jobs/{id}/discard`; the filter `{}` selects all of them. Repeat the request with
-         *     `next_cursor` until it is `null`.
+         * @description Discards dead letters in the same way as `POST /v1/jobs/{id}/discard`; the filter `{}` selects
+         *     all of them. Repeat the request with `next_cursor` until it is `null`.
          */
         post: operations["discard_jobs"];
         delete?: never;
@@ -703,11 +726,12 @@ export interface paths {
         put?: never;
         /**
          * Retry several jobs
-         * @description Requeues dead letters, and lets waiting jobs run now. A filter selects dead letters by default; set its `state` to `waiting` to select
-         *     jobs that are waiting for a retry. Repeat the request with `next_cursor` until it is `null`.
+         * @description Requeues dead letters, and lets waiting jobs run now. A filter selects dead letters by default;
+         *     set its `state` to `waiting` to select jobs that are waiting for a retry. Repeat the request
+         *     with `next_cursor` until it is `null`.
          *
-         *     The jobs in the response are retried one after another at the requested rate. If this server stops before it has finished, the
-         *     remaining jobs stay as they are.
+         *     The jobs in the response are retried one after another at the requested rate. If this server
+         *     stops before it has finished, the remaining jobs stay as they are.
          */
         post: operations["retry_jobs"];
         delete?: never;
@@ -725,8 +749,9 @@ export interface paths {
         };
         /**
          * Get a job
-         * @description With `jobs:enqueue`, you can read only jobs that were enqueued with the same credentials; with `jobs:admin`, you can read all jobs.
-         *     Finished jobs and their results are kept for the configured retention time.
+         * @description With `jobs:enqueue`, you can read only jobs that were enqueued with the same credentials; with
+         *     `jobs:admin`, you can read all jobs. Finished jobs and their results are kept for the configured
+         *     retention time.
          */
         get: operations["get_job"];
         put?: never;
@@ -748,8 +773,9 @@ export interface paths {
         put?: never;
         /**
          * Cancel a job
-         * @description A waiting job is cancelled immediately. For a running job, `cancel_requested` is set and the worker is told in the response to its next
-         *     heartbeat. Repeating the request is safe. With `jobs:enqueue`, you can cancel only jobs that were enqueued with the same credentials.
+         * @description A waiting job is cancelled immediately. For a running job, `cancel_requested` is set and the
+         *     worker is told in the response to its next heartbeat. Repeating the request is safe. With
+         *     `jobs:enqueue`, you can cancel only jobs that were enqueued with the same credentials.
          */
         post: operations["cancel_job"];
         delete?: never;
@@ -769,8 +795,8 @@ export interface paths {
         put?: never;
         /**
          * Complete a job
-         * @description Requires the job's lease. Repeating the request is safe. 409 `lease-lost` means that the lease has expired or the job has ended in
-         *     another way; nothing was changed.
+         * @description Requires the job's lease. Repeating the request is safe. 409 `lease-lost` means that the lease
+         *     has expired or the job has ended in another way; nothing was changed.
          */
         post: operations["complete_job"];
         delete?: never;
@@ -790,8 +816,9 @@ export interface paths {
         put?: never;
         /**
          * Discard a dead letter
-         * @description The job becomes `cancelled` and keeps its reason, so it no longer counts as a dead letter and cannot be retried. A unique key with
-         *     the scope `remembered` still prevents duplicates. Repeating the request is safe.
+         * @description The job becomes `cancelled` and keeps its reason, so it no longer counts as a dead letter and
+         *     cannot be retried. A unique key with the scope `remembered` still prevents duplicates. Repeating
+         *     the request is safe.
          */
         post: operations["discard_job"];
         delete?: never;
@@ -811,8 +838,9 @@ export interface paths {
         put?: never;
         /**
          * Report a failed attempt
-         * @description Requires the job's lease. The retry policy and the reason decide whether the job is retried; the response contains the decision. 409
-         *     `lease-lost` means that the lease has expired or the job has ended; nothing was changed.
+         * @description Requires the job's lease. The retry policy and the reason decide whether the job is retried; the
+         *     response contains the decision. 409 `lease-lost` means that the lease has expired or the job has
+         *     ended; nothing was changed.
          */
         post: operations["fail_job"];
         delete?: never;
@@ -832,8 +860,9 @@ export interface paths {
         put?: never;
         /**
          * Extend a job's lease
-         * @description Requires the job's lease. Send a heartbeat well before the lease expires. A heartbeat after the attempt's timeout ends the attempt as a
-         *     timeout and gets 409 `lease-lost`, unless it keeps the job's concurrency key with `keep_key`.
+         * @description Requires the job's lease. Send a heartbeat well before the lease expires. A heartbeat after the
+         *     attempt's timeout ends the attempt as a timeout and gets 409 `lease-lost`, unless it keeps the
+         *     job's concurrency key with `keep_key`.
          */
         post: operations["extend_job_lease"];
         delete?: never;
@@ -853,9 +882,9 @@ export interface paths {
         put?: never;
         /**
          * Run a job now
-         * @description A job that is scheduled or waiting for a retry becomes due now. A dead letter is requeued: it keeps its id, attempt count and trace, and
-         *     its failures and quarantine are cleared. A job that was quarantined runs alone, with no other jobs on its worker. Only dead letters
-         *     accept `edit`.
+         * @description A job that is scheduled or waiting for a retry becomes due now. A dead letter is requeued: it
+         *     keeps its id, attempt count and trace, and its failures and quarantine are cleared. A job that
+         *     was quarantined runs alone, with no other jobs on its worker. Only dead letters accept `edit`.
          */
         post: operations["retry_job"];
         delete?: never;
@@ -879,12 +908,13 @@ export interface paths {
         put?: never;
         /**
          * Create an API key
-         * @description The response contains the secret. You cannot read it again later, because only a keyed hash is stored. The new key stays valid when the
-         *     key that created it is revoked, unless that key is revoked with `descendants=true`.
+         * @description The response contains the secret. You cannot read it again later, because only a keyed hash is
+         *     stored. The new key stays valid when the key that created it is revoked, unless that key is
+         *     revoked with `descendants=true`.
          *
-         *     A person must have signed in within the last ten minutes. After they are removed or get another role or password, their keys
-         *     and the descendants of those keys stay valid, but can no longer manage people or keys. If their role comes from a group, their keys never
-         *     can.
+         *     A person must have signed in within the last ten minutes. After they are removed or get another
+         *     role or password, their keys and the descendants of those keys stay valid, but can no longer
+         *     manage people or keys. If their role comes from a group, their keys never can.
          */
         post: operations["create_key"];
         delete?: never;
@@ -925,8 +955,9 @@ export interface paths {
         post?: never;
         /**
          * Revoke an API key
-         * @description This server rejects the key immediately, and all other servers do so within a second. Any keys that it created stay valid, and the
-         *     response lists them. `descendants=true` revokes them too, even if the key itself is already revoked.
+         * @description This server rejects the key immediately, and all other servers do so within a second. Any keys
+         *     that it created stay valid, and the response lists them. `descendants=true` revokes them too,
+         *     even if the key itself is already revoked.
          */
         delete: operations["revoke_key"];
         options?: never;
@@ -943,7 +974,8 @@ export interface paths {
         };
         /**
          * List all rate limits
-         * @description Limits from the configuration file are included. An API key that is restricted to certain limits sees only those.
+         * @description Limits from the configuration file are included. An API key that is restricted to certain limits
+         *     sees only those.
          */
         get: operations["list_limits"];
         put?: never;
@@ -965,13 +997,16 @@ export interface paths {
         put?: never;
         /**
          * Check rate limits
-         * @description Takes tokens for all checks in the request, or for none. The status is 200 whether the request is allowed or denied. With `?enforce`, a
-         *     denied request gets 429 instead, and every decision comes with the headers `RateLimit` and `RateLimit-Policy`.
+         * @description Takes tokens for all checks in the request, or for none. The status is 200 whether the request
+         *     is allowed or denied. With `?enforce`, a denied request gets 429 instead, and every decision
+         *     comes with the headers `RateLimit` and `RateLimit-Policy`.
          *
-         *     If you repeat a request with the same `Idempotency-Key` within 15 minutes, its postpaid costs are not charged again. Other costs would
-         *     be charged each time, so a request that has one is rejected if it has an `Idempotency-Key`.
+         *     If you repeat a request with the same `Idempotency-Key` within 15 minutes, its postpaid costs
+         *     are not charged again. Other costs would be charged each time, so a request that has one is
+         *     rejected if it has an `Idempotency-Key`.
          *
-         *     Checking a limit whose `per` is not `check` also requires the scope `limits:admin`, because its buckets protect this API's routes.
+         *     Checking a limit whose `per` is not `check` also requires the scope `limits:admin`, because its
+         *     buckets protect this API's routes.
          */
         post: operations["check_limits"];
         delete?: never;
@@ -991,23 +1026,26 @@ export interface paths {
         get: operations["get_limit"];
         /**
          * Create or update a rate limit
-         * @description The change applies to this server immediately and to all other servers within two seconds. Buckets keep their tokens, up to
-         *     the new burst. With `If-Match`, the limit is updated only if its `ETag` matches.
+         * @description The change applies to this server immediately and to all other servers within two seconds.
+         *     Buckets keep their tokens, up to the new burst. With `If-Match`, the limit is updated only if
+         *     its `ETag` matches.
          *
-         *     Omitted fields keep their values. Only if `per` changes from or to `check` do `callers`, `routes`, `fallback`, `servers` and `initial`
-         *     return to their defaults.
+         *     Omitted fields keep their values. Only if `per` changes from or to `check` do `callers`,
+         *     `routes`, `fallback`, `servers` and `initial` return to their defaults.
          *
-         *     With `quota`, the limit allows `burst` tokens in each day or month instead of refilling at a rate. A new `burst` keeps what was used.
+         *     With `quota`, the limit allows `burst` tokens in each day or month instead of refilling at a
+         *     rate. A new `burst` keeps what was used.
          *
-         *     With `per`, the limit protects routes of this API. It then fails open, and never covers the routes that manage limits or those that an
-         *     operator needs during an incident. An API key that is restricted to certain limits cannot change `per`, `callers` or `routes`.
+         *     With `per`, the limit protects routes of this API. It then fails open, and never covers the
+         *     routes that manage limits or those that an operator needs during an incident. An API key that is
+         *     restricted to certain limits cannot change `per`, `callers` or `routes`.
          */
         put: operations["put_limit"];
         post?: never;
         /**
          * Delete a rate limit
-         * @description Its overrides are deleted too, and a new limit with the same name gets new buckets. With `If-Match`, the limit is deleted only if
-         *     its `ETag` matches.
+         * @description Its overrides are deleted too, and a new limit with the same name gets new buckets. With
+         *     `If-Match`, the limit is deleted only if its `ETag` matches.
          */
         delete: operations["delete_limit"];
         options?: never;
@@ -1024,7 +1062,8 @@ export interface paths {
         };
         /**
          * Get a bucket
-         * @description Reading a bucket takes no tokens. You can also read the bucket for a key that has never been used.
+         * @description Reading a bucket takes no tokens. You can also read the bucket for a key that has never been
+         *     used.
          */
         get: operations["get_bucket"];
         put?: never;
@@ -1046,8 +1085,8 @@ export interface paths {
         put?: never;
         /**
          * Refund tokens to a bucket
-         * @description The tokens pay the debt first, and then fill the bucket up to the burst. If a request is repeated with its `Idempotency-Key`
-         *     within 15 minutes, it refunds nothing.
+         * @description The tokens pay the debt first, and then fill the bucket up to the burst. If a request is
+         *     repeated with its `Idempotency-Key` within 15 minutes, it refunds nothing.
          */
         post: operations["refund_tokens"];
         delete?: never;
@@ -1067,7 +1106,8 @@ export interface paths {
         put?: never;
         /**
          * Reset a bucket
-         * @description Clears the bucket's debt and refills it. Other servers may keep denying the bucket key for up to a second.
+         * @description Clears the bucket's debt and refills it. Other servers may keep denying the bucket key for up to
+         *     a second.
          */
         post: operations["reset_bucket"];
         delete?: never;
@@ -1086,8 +1126,9 @@ export interface paths {
         get?: never;
         /**
          * Override a rate limit for one bucket key
-         * @description The bucket keeps its debt, or as many of its tokens as fit into the new burst. The change applies to this server immediately and to all
-         *     others within two seconds. Limits from the configuration file can have overrides too.
+         * @description The bucket keeps its debt, or as many of its tokens as fit into the new burst. The change
+         *     applies to this server immediately and to all others within two seconds. Limits from the
+         *     configuration file can have overrides too.
          *
          *     For a quota, send only `burst`. What the bucket key has used in this period still counts.
          */
@@ -1131,8 +1172,9 @@ export interface paths {
         put?: never;
         /**
          * Return the tokens of a check
-         * @description Gives back the tokens that a check with `"receipt": true` has taken, within a minute of that check. Repeating the request changes
-         *     nothing. If a quota has reset since the check, the request succeeds, but the new period gets no tokens.
+         * @description Gives back the tokens that a check with `"receipt": true` has taken, within a minute of that
+         *     check. Repeating the request changes nothing. If a quota has reset since the check, the request
+         *     succeeds, but the new period gets no tokens.
          */
         post: operations["return_tokens"];
         delete?: never;
@@ -1170,13 +1212,14 @@ export interface paths {
         };
         /**
          * Get a locale with its labels
-         * @description This needs `catalog:write`, because labels can name goods that are not public yet. Pages and search results carry the labels that they use.
+         * @description This needs `catalog:write`, because labels can name goods that are not public yet. Pages and
+         *     search results carry the labels that they use.
          */
         get: operations["get_locale"];
         /**
          * Create or update a locale
-         * @description Changing a locale requires `If-Match`, and cannot be undone. It sends `locale.updated`, and changes no product's version. A locale
-         *     cannot be deleted; make it a `draft` instead.
+         * @description Changing a locale requires `If-Match`, and cannot be undone. It sends `locale.updated`, and
+         *     changes no product's version. A locale cannot be deleted; make it a `draft` instead.
          */
         put: operations["put_locale"];
         post?: never;
@@ -1223,7 +1266,8 @@ export interface paths {
         post?: never;
         /**
          * Delete an empty location
-         * @description It must have no units and no unshipped reservations. Its movements remain in the ledger. The location `default` cannot be deleted.
+         * @description It must have no units and no unshipped reservations. Its movements remain in the ledger. The
+         *     location `default` cannot be deleted.
          */
         delete: operations["delete_location"];
         options?: never;
@@ -1240,8 +1284,9 @@ export interface paths {
         };
         /**
          * List markets
-         * @description Everyone gets the public markets. Private ones need `markets:read`, and drafts `catalog:write`. Editors always get the current list.
-         *     For other callers it is cached like a product page, and so stays available during a database outage.
+         * @description Everyone gets the public markets. Private ones need `markets:read`, and drafts `catalog:write`.
+         *     Editors always get the current list. For other callers it is cached like a product page, and so
+         *     stays available during a database outage.
          */
         get: operations["list_markets"];
         put?: never;
@@ -1263,8 +1308,8 @@ export interface paths {
         get: operations["get_market"];
         /**
          * Create or update a market
-         * @description Changing a market requires `If-Match`, and cannot be undone. It sends `market.updated`, and changes no product's version. A market
-         *     cannot be deleted; make it a `draft` instead.
+         * @description Changing a market requires `If-Match`, and cannot be undone. It sends `market.updated`, and
+         *     changes no product's version. A market cannot be deleted; make it a `draft` instead.
          */
         put: operations["put_market"];
         post?: never;
@@ -1321,14 +1366,16 @@ export interface paths {
         get?: never;
         /**
          * Start or replace a mitigation
-         * @description The mitigation takes effect on this server immediately, even if the database is unavailable. If the database is available, all other
-         *     servers follow within one second. Repeating the request restarts the time to live.
+         * @description The mitigation takes effect on this server immediately, even if the database is unavailable. If
+         *     the database is available, all other servers follow within one second. Repeating the request
+         *     restarts the time to live.
          */
         put: operations["put_mitigation"];
         post?: never;
         /**
          * End a mitigation early
-         * @description As when it started, the change applies to this server immediately and reaches the other servers through the database.
+         * @description As when it started, the change applies to this server immediately and reaches the other servers
+         *     through the database.
          */
         delete: operations["delete_mitigation"];
         options?: never;
@@ -1347,8 +1394,9 @@ export interface paths {
         put?: never;
         /**
          * Link your account at the identity provider
-         * @description You must have signed in within the last ten minutes. Your password keeps working. You get 403 if you have already linked an account,
-         *     or if the provider does not confirm that this one has your email address.
+         * @description You must have signed in within the last ten minutes. Your password keeps working. You get 403 if
+         *     you have already linked an account, or if the provider does not confirm that this one has your
+         *     email address.
          */
         post: operations["link_oidc_account"];
         delete?: never;
@@ -1368,8 +1416,9 @@ export interface paths {
         put?: never;
         /**
          * Sign in with the identity provider's response
-         * @description A response that is invalid, used or meant for another browser gets 403, and so does an account that is neither linked to a person nor
-         *     in one of `oidc.groups`. The session of a group's member ends after one hour, and cannot be extended.
+         * @description A response that is invalid, used or meant for another browser gets 403, and so does an account
+         *     that is neither linked to a person nor in one of `oidc.groups`. The session of a group's member
+         *     ends after one hour, and cannot be extended.
          */
         post: operations["create_oidc_session"];
         delete?: never;
@@ -1389,7 +1438,8 @@ export interface paths {
         put?: never;
         /**
          * Begin a sign-in at the identity provider
-         * @description The response sets a cookie, with which only this browser can finish the sign-in, within 15 minutes. Without a provider, it is 404.
+         * @description The response sets a cookie, with which only this browser can finish the sign-in, within 15
+         *     minutes. Without a provider, it is 404.
          */
         post: operations["start_oidc_sign_in"];
         delete?: never;
@@ -1407,7 +1457,8 @@ export interface paths {
         };
         /**
          * Get this server's recent activity
-         * @description This endpoint works while the database is unavailable. Operator requests, probes, long polls and bulk transfers are not counted.
+         * @description This endpoint works while the database is unavailable. Operator requests, probes, long polls and
+         *     bulk transfers are not counted.
          */
         get: operations["get_overview"];
         put?: never;
@@ -1449,7 +1500,8 @@ export interface paths {
         put?: never;
         /**
          * Look up a link's account
-         * @description The link stays valid. One that is unknown, used or expired gets 404. The token is in the body, because URLs end up in logs.
+         * @description The link stays valid. One that is unknown, used or expired gets 404. The token is in the body,
+         *     because URLs end up in logs.
          */
         post: operations["look_up_password_link"];
         delete?: never;
@@ -1473,12 +1525,12 @@ export interface paths {
         put?: never;
         /**
          * Invite a person
-         * @description The server sends no mail, so pass the link on yourself. It works once, within 24 hours. If it has expired unused, invite the person
-         *     again: they keep their id, and get the new name and role.
+         * @description The server sends no mail, so pass the link on yourself. It works once, within 24 hours. If it
+         *     has expired unused, invite the person again: they keep their id, and get the new name and role.
          *
-         *     To invite or change a person, you need every scope of their role. An account does not expire, so tokens cannot manage people, and
-         *     neither can API keys that expire or are restricted to certain queues or limits. A person must have signed in within the last ten
-         *     minutes.
+         *     To invite or change a person, you need every scope of their role. An account does not expire, so
+         *     tokens cannot manage people, and neither can API keys that expire or are restricted to certain
+         *     queues or limits. A person must have signed in within the last ten minutes.
          */
         post: operations["invite_person"];
         delete?: never;
@@ -1500,16 +1552,18 @@ export interface paths {
         post?: never;
         /**
          * Remove a person
-         * @description All servers reject their sessions within a second, and their links stop working. The API keys, people, schedules and webhooks that they
-         *     set up keep working, and the response lists them. Those API keys can no longer manage people or keys.
+         * @description All servers reject their sessions within a second, and their links stop working. The API keys,
+         *     people, schedules and webhooks that they set up keep working, and the response lists them. Those
+         *     API keys can no longer manage people or keys.
          */
         delete: operations["delete_person"];
         options?: never;
         head?: never;
         /**
          * Change a person's name or role
-         * @description A new role signs the person out on all servers within a second. It also ends their unused link, and those that they created for others.
-         *     Their API keys can no longer manage people or keys. A role that comes from a group cannot be changed here, and gets 403.
+         * @description A new role signs the person out on all servers within a second. It also ends their unused link,
+         *     and those that they created for others. Their API keys can no longer manage people or keys. A
+         *     role that comes from a group cannot be changed here, and gets 403.
          */
         patch: operations["update_person"];
         trace?: never;
@@ -1525,10 +1579,12 @@ export interface paths {
         put?: never;
         /**
          * Reset a password
-         * @description This ends the person's password, sessions and previous link at once. The new link works once, within 24 hours. Only
-         *     `stanchion people reset-password` can reset the last owner's password. The person's API keys can no longer manage people or keys.
+         * @description This ends the person's password, sessions and previous link at once. The new link works once,
+         *     within 24 hours. Only `stanchion people reset-password` can reset the last owner's password. The
+         *     person's API keys can no longer manage people or keys.
          *
-         *     It also unlinks their account at the identity provider, unless their role comes from a group. The new link can link it again.
+         *     It also unlinks their account at the identity provider, unless their role comes from a group.
+         *     The new link can link it again.
          */
         post: operations["create_password_link"];
         delete?: never;
@@ -1546,22 +1602,26 @@ export interface paths {
         };
         /**
          * List products
-         * @description Repeat a filter to accept any of its values. A value that no product has is not an error. It matches nothing, and is named in
-         *     `unmatched_filters`. To filter by text, attributes or price, use `GET /v1/search`.
+         * @description Repeat a filter to accept any of its values. A value that no product has is not an error. It
+         *     matches nothing, and is named in `unmatched_filters`. To filter by text, attributes or price,
+         *     use `GET /v1/search`.
          *
-         *     Pagination is stable: a product that does not change is returned exactly once, even if other products are written between two pages.
-         *     With `sort=popular`, this holds until the order is recalculated, which happens every 10 minutes. A page ends early if its products are
-         *     large. Callers without `catalog:write` see only active products, and their page may lack changes made in the last `cache.list_ms`,
-         *     unless they send `Cache-Control: no-cache`.
+         *     Pagination is stable: a product that does not change is returned exactly once, even if other
+         *     products are written between two pages. With `sort=popular`, this holds until the order is
+         *     recalculated, which happens every 10 minutes. A page ends early if its products are large.
+         *     Callers without `catalog:write` see only active products, and their page may lack changes made
+         *     in the last `cache.list_ms`, unless they send `Cache-Control: no-cache`.
          */
         get: operations["list_products"];
         put?: never;
         /**
          * Create a product
-         * @description List its variants in `variants`. A product with one variant can have that variant's fields at the top level instead, as in
-         *     `{"name": "Lamp", "sku": "LAMP-1", "regular_price": 4900}`. Setting `stock` also requires the scope `stock:write`.
+         * @description List its variants in `variants`. A product with one variant can have that variant's fields at
+         *     the top level instead, as in `{"name": "Lamp", "sku": "LAMP-1", "regular_price": 4900}`. Setting
+         *     `stock` also requires the scope `stock:write`.
          *
-         *     With an `Idempotency-Key`, a retry returns the first response and does not create a second product.
+         *     With an `Idempotency-Key`, a retry returns the first response and does not create a second
+         *     product.
          */
         post: operations["create_product"];
         delete?: never;
@@ -1579,27 +1639,32 @@ export interface paths {
         };
         /**
          * Get a product
-         * @description The response has everything for a product page: variants, options, images, availability and breadcrumbs. Only callers with
-         *     `catalog:write` get products that are not active, disabled variants, and private fields such as `cost`.
+         * @description The response has everything for a product page: variants, options, images, availability and
+         *     breadcrumbs. Only callers with `catalog:write` get products that are not active, disabled
+         *     variants, and private fields such as `cost`.
          *
-         *     The response may come from the server's cache, which reflects every change of the product that this server has acknowledged.
-         *     `availability` follows the stock within moments. Send `Cache-Control: no-cache` to see everything that any server has committed. While
-         *     the database is unavailable, the response may be stale, unless you send `Cache-Control: stale-if-error=0`.
+         *     The response may come from the server's cache, which reflects every change of the product that
+         *     this server has acknowledged. `availability` follows the stock within moments. Send
+         *     `Cache-Control: no-cache` to see everything that any server has committed. While the database is
+         *     unavailable, the response may be stale, unless you send `Cache-Control: stale-if-error=0`.
          */
         get: operations["get_product"];
         /**
          * Save a product that you have read
-         * @description Works like `PATCH`, with two differences. The body can be the response to a `GET`: read-only fields are ignored, and so is a `price`
-         *     that you have not changed. And each field that it has is replaced as a whole, so an attribute that is missing from `attributes` is
-         *     removed. Fields and variants that the body omits stay as they are, so saving a public page loses nothing private.
+         * @description Works like `PATCH`, with two differences. The body can be the response to a `GET`: read-only
+         *     fields are ignored, and so is a `price` that you have not changed. And each field that it has is
+         *     replaced as a whole, so an attribute that is missing from `attributes` is removed. Fields and
+         *     variants that the body omits stay as they are, so saving a public page loses nothing private.
          */
         put: operations["put_product"];
         post?: never;
         /**
          * Delete a product
-         * @description Deletes it with all its variants and images. `If-Match` must name its present `version`, so that nobody deletes what they have not seen.
-         *     The slug and the SKUs can be used again. The stock is written off, so a product that has units at any location also requires the scope
-         *     `stock:write`. A product cannot be deleted while a variant is in a cart, in an unshipped order or in a bundle of another product.
+         * @description Deletes it with all its variants and images. `If-Match` must name its current `version`, so that
+         *     nobody deletes what they have not seen. The slug and the SKUs can be used again. The stock is
+         *     written off, so a product that has units at any location also requires the scope `stock:write`.
+         *     A product cannot be deleted while a variant is in a cart, in an unshipped order or in a bundle
+         *     of another product.
          *
          *     For 30 days, you can restore it by undoing the action with `POST /v1/actions`.
          */
@@ -1608,13 +1673,16 @@ export interface paths {
         head?: never;
         /**
          * Update a product and its variants
-         * @description Changes the product's own fields, adds, changes and removes variants, and sets their stock, all or nothing. The body is a JSON Merge
-         *     Patch (RFC 7396), except for `variants`: each item is a patch of the variant with its `id` or its `sku`, or else a new variant. Variants
-         *     that it does not list stay as they are.
+         * @description Changes the product's own fields, adds, changes and removes variants, and sets their stock, all
+         *     or nothing. The body is a JSON Merge Patch (RFC 7396), except for `variants`: each item is a
+         *     patch of the variant with its `id` or its `sku`, or else a new variant. Variants that it does
+         *     not list stay as they are.
          *
-         *     `If-Match` fails only if the product's own fields have been edited since you read it, or a variant that you change or remove, or if a
-         *     quantity that you change has been saved since. Removing a variant or changing a SKU counts as an edit of the product. Setting `stock`, or
-         *     removing a variant that has units, also requires the scope `stock:write`. A person also needs it to turn off `track_stock`.
+         *     `If-Match` fails only if the product's own fields have been edited since you read it, or a
+         *     variant that you change or remove, or if a quantity that you change has been saved since.
+         *     Removing a variant or changing a SKU counts as an edit of the product. Setting `stock`, or
+         *     removing a variant that has units, also requires the scope `stock:write`. A person also needs it
+         *     to turn off `track_stock`.
          */
         patch: operations["update_product"];
         trace?: never;
@@ -1628,8 +1696,8 @@ export interface paths {
         };
         /**
          * List a product's changes, newest first
-         * @description It requires `catalog:write`, because it includes drafts and private fields. A deleted product keeps its history under its id, and an
-         *     unknown id has none.
+         * @description It requires `catalog:write`, because it includes drafts and private fields. A deleted product
+         *     keeps its history under its id, and an unknown id has none.
          */
         get: operations["list_product_history"];
         put?: never;
@@ -1651,11 +1719,14 @@ export interface paths {
         put?: never;
         /**
          * Upload a product image
-         * @description Accepts JPEG, PNG, WebP and GIF, either as the request body or as the `file` parts of a form. The format is detected from the content;
-         *     the file name and the declared media type are ignored. Renditions are created in the background, JPEG first. A form creates all its
-         *     images or none. Uploading the same bytes again returns the existing image, and processes it again if it has failed.
+         * @description Accepts JPEG, PNG, WebP and GIF, either as the request body or as the `file` parts of a form.
+         *     The format is detected from the content; the file name and the declared media type are ignored.
+         *     Renditions are created in the background, JPEG first. A form creates all its images or none.
+         *     Uploading the same bytes again returns the existing image, and processes it again if it has
+         *     failed.
          *
-         *     With the media type `application/json` and the body `{"url": "https://…"}`, the server downloads the image before it responds.
+         *     With the media type `application/json` and the body `{"url": "https://…"}`, the server downloads
+         *     the image before it responds.
          */
         post: operations["create_image"];
         delete?: never;
@@ -1673,7 +1744,8 @@ export interface paths {
         };
         /**
          * List related products
-         * @description The list is empty if the product has no category, and while the search is unavailable, because a product page is useful without it.
+         * @description The list is empty if the product has no category, and while the search is unavailable, because a
+         *     product page is useful without it.
          */
         get: operations["list_related_products"];
         put?: never;
@@ -1695,9 +1767,10 @@ export interface paths {
         put?: never;
         /**
          * Record a product view
-         * @description Send this request when a customer opens a product page. `GET` requests are not counted, because crawlers and caches would distort the
-         *     numbers. `sort=popular` sorts products by their views. The response is sent once the view is stored, and a retry can count a view twice.
-         *     While the switch `read-only` is on, the request succeeds but is not counted.
+         * @description Send this request when a customer opens a product page. `GET` requests are not counted, because
+         *     crawlers and caches would distort the numbers. `sort=popular` sorts products by their views. The
+         *     response is sent once the view is stored, and a retry can count a view twice. While the switch
+         *     `read-only` is on, the request succeeds but is not counted.
          */
         post: operations["count_product_view"];
         delete?: never;
@@ -1715,8 +1788,9 @@ export interface paths {
         };
         /**
          * List queues
-         * @description Returns the number of jobs by priority, and the number of workers that an autoscaler should start. Every server reports on the whole
-         *     database. Credentials that are limited to specific queues see only those queues.
+         * @description Returns the number of jobs by priority, and the number of workers that an autoscaler should
+         *     start. Every server reports on the whole database. Credentials that are limited to specific
+         *     queues see only those queues.
          */
         get: operations["list_queues"];
         put?: never;
@@ -1738,9 +1812,10 @@ export interface paths {
         put?: never;
         /**
          * Claim jobs
-         * @description Waits until a job is available or the wait time is over. Each priority gets its share of the returned jobs. Every job comes with a
-         *     lease: extend it with heartbeats, and finish the job with `complete` or `fail`. These requests require the job's `attempt` and `lease`.
-         *     Claiming from the server's own queues, `images`, `renditions` and `stanchion.events`, returns 403.
+         * @description Waits until a job is available or the wait time is over. Each priority gets its share of the
+         *     returned jobs. Every job comes with a lease: extend it with heartbeats, and finish the job with
+         *     `complete` or `fail`. These requests require the job's `attempt` and `lease`. Claiming from the
+         *     server's own queues, `images`, `renditions` and `stanchion.events`, returns 403.
          */
         post: operations["claim_jobs"];
         delete?: never;
@@ -1759,9 +1834,10 @@ export interface paths {
         get?: never;
         /**
          * Set the rate of a queue
-         * @description All workers together then claim its jobs no faster, in their usual order and without using attempts. Retries take a token too. A new
-         *     rate starts with its burst. A changed one keeps the number of used tokens, so repeating the request is safe. The server's own queues,
-         *     such as `images`, get 403.
+         * @description All workers together then claim its jobs no faster, in their usual order and without using
+         *     attempts. Retries take a token too. A new rate starts with its burst. A changed one keeps the
+         *     number of used tokens, so repeating the request is safe. The server's own queues, such as
+         *     `images`, get 403.
          */
         put: operations["put_queue_rate"];
         post?: never;
@@ -1804,8 +1880,8 @@ export interface paths {
         };
         /**
          * Report what to reorder
-         * @description It lists the tracked variants that are not archived, and whose stock will not last at their recent rate of sales. Callers without
-         *     `catalog:write` get only variants that are for sale.
+         * @description It lists the tracked variants that are not archived, and whose stock will not last at their
+         *     recent rate of sales. Callers without `catalog:write` get only variants that are for sale.
          */
         get: operations["get_reorder_report"];
         put?: never;
@@ -1825,7 +1901,8 @@ export interface paths {
         };
         /**
          * Report the sales of each day
-         * @description Sold means confirmed and not canceled, without the orders of an import. Reports can still change between releases.
+         * @description Sold means confirmed and not canceled, without the orders of an import. Reports can still change
+         *     between releases.
          */
         get: operations["get_sales_report"];
         put?: never;
@@ -1847,8 +1924,8 @@ export interface paths {
         get: operations["get_report_settings"];
         /**
          * Set the shop's time zone
-         * @description Earlier sales move to their new days in the background, unless the retention has deleted their orders. Until then, reports have
-         *     `pending_orders`.
+         * @description Earlier sales move to their new days in the background, unless the retention has deleted their
+         *     orders. Until then, reports have `pending_orders`.
          */
         put: operations["put_report_settings"];
         post?: never;
@@ -1867,7 +1944,8 @@ export interface paths {
         };
         /**
          * Report the stock's value at cost
-         * @description It also needs `catalog:write`, like every cost. Units at locations that are not sellable have no value here.
+         * @description It also needs `catalog:write`, like every cost. Units at locations that are not sellable have no
+         *     value here.
          */
         get: operations["get_stock_value_report"];
         put?: never;
@@ -1887,8 +1965,9 @@ export interface paths {
         };
         /**
          * Report what has not sold
-         * @description It leaves out variants that are younger than `days`, or that were sold out in that time. Bundles and untracked variants are listed while
-         *     they are for sale. Callers without `catalog:write` get only variants that are for sale.
+         * @description It leaves out variants that are younger than `days`, or that were sold out in that time. Bundles
+         *     and untracked variants are listed while they are for sale. Callers without `catalog:write` get
+         *     only variants that are for sale.
          */
         get: operations["get_unsold_report"];
         put?: never;
@@ -1908,14 +1987,16 @@ export interface paths {
         };
         /**
          * List reservations
-         * @description A page examines about 1,000 reservations or movements, so it can be short or empty although `next_cursor` is not `null`.
+         * @description A page examines about 1,000 reservations or movements, so it can be short or empty although
+         *     `next_cursor` is not `null`.
          */
         get: operations["list_reservations"];
         put?: never;
         /**
          * Create a reservation
-         * @description Reserves all lines or none. The units stay reserved until the reservation is confirmed or released, or expires at `expires_at`. With an
-         *     `Idempotency-Key`, a retry returns the original status code, even if that was a refusal, and the reservation's current state.
+         * @description Reserves all lines or none. The units stay reserved until the reservation is confirmed or
+         *     released, or expires at `expires_at`. With an `Idempotency-Key`, a retry returns the original
+         *     status code, even if that was a refusal, and the reservation's current state.
          */
         post: operations["create_reservation"];
         delete?: never;
@@ -1943,9 +2024,11 @@ export interface paths {
         head?: never;
         /**
          * Update a reservation
-         * @description Changes a cart, or reduces or moves an order. It reserves or releases only the difference from the current lines. After a 409, the reservation is unchanged. With an `Idempotency-Key`, a
-         *     retry returns the original status code and the reservation's current state. With `If-Match`, the reservation is changed only if its
-         *     `ETag` matches, and retrying a successful request succeeds even without an idempotency key.
+         * @description Changes a cart, or reduces or moves an order. It reserves or releases only the difference from
+         *     the current lines. After a 409, the reservation is unchanged. With an `Idempotency-Key`, a retry
+         *     returns the original status code and the reservation's current state. With `If-Match`, the
+         *     reservation is changed only if its `ETag` matches, and retrying a successful request succeeds
+         *     even without an idempotency key.
          */
         patch: operations["update_reservation"];
         trace?: never;
@@ -1961,9 +2044,11 @@ export interface paths {
         put?: never;
         /**
          * Confirm a reservation
-         * @description Call this after the payment. The units no longer expire, and stay on hand until you fulfill the reservation. An expired cart is confirmed
-         *     if its variants are still for sale and available. After a 409 `insufficient-stock`, nothing is sold. Repeating the request is safe, even
-         *     after the order has shipped. With `If-Match`, nothing is sold if the cart has changed since you read it; its expiry is no such change.
+         * @description Call this after the payment. The units no longer expire, and stay on hand until you fulfill the
+         *     reservation. An expired cart is confirmed if its variants are still for sale and available.
+         *     After a 409 `insufficient-stock`, nothing is sold. Repeating the request is safe, even after the
+         *     order has shipped. With `If-Match`, nothing is sold if the cart has changed since you read it;
+         *     its expiry is no such change.
          */
         post: operations["confirm_reservation"];
         delete?: never;
@@ -1983,9 +2068,10 @@ export interface paths {
         put?: never;
         /**
          * Give up a cart
-         * @description Lets a held cart expire now, so that its units go back on sale. A payment can still confirm it while they are available. In any other
-         *     state, the reservation is returned unchanged, so this never cancels an order, and repeating it is safe. With `If-Match`, a held cart
-         *     expires only if it has not changed since you read it.
+         * @description Lets a held cart expire now, so that its units go back on sale. A payment can still confirm it
+         *     while they are available. In any other state, the reservation is returned unchanged, so this
+         *     never cancels an order, and repeating it is safe. With `If-Match`, a held cart expires only if
+         *     it has not changed since you read it.
          */
         post: operations["expire_reservation"];
         delete?: never;
@@ -2005,9 +2091,11 @@ export interface paths {
         put?: never;
         /**
          * Fulfill a reservation
-         * @description Records a shipment, which lowers `on_hand` and `confirmed` together. The reservation stays `confirmed` until all its units have shipped. A
-         *     held or expired cart is confirmed as a whole in the same step, so a till needs only this call. If a line of the body cannot ship, or
-         *     nothing can, the response is 409 `insufficient-stock` and nothing changes. Each shipment needs an `Idempotency-Key` of its own.
+         * @description Records a shipment, which lowers `on_hand` and `confirmed` together. The reservation stays
+         *     `confirmed` until all its units have shipped. A held or expired cart is confirmed as a whole in
+         *     the same step, so a till needs only this call. If a line of the body cannot ship, or nothing
+         *     can, the response is 409 `insufficient-stock` and nothing changes. Each shipment needs an
+         *     `Idempotency-Key` of its own.
          */
         post: operations["fulfill_reservation"];
         delete?: never;
@@ -2025,8 +2113,9 @@ export interface paths {
         };
         /**
          * List a reservation's stock movements
-         * @description Shows when its units were reserved, paid for, shipped and returned, and by whom. Untracked variants and returns that were not restocked
-         *     have no movements. Those of a line that was removed, and those older than `stock.retention_days`, are left out. The search examines up to
+         * @description Shows when its units were reserved, paid for, shipped and returned, and by whom. Untracked
+         *     variants and returns that were not restocked have no movements. Those of a line that was
+         *     removed, and those older than `stock.retention_days`, are left out. The search examines up to
          *     100,000 movements of the reservation's SKUs, starting at its creation, and returns up to 2,000.
          */
         get: operations["list_reservation_movements"];
@@ -2049,9 +2138,11 @@ export interface paths {
         put?: never;
         /**
          * Release a reservation
-         * @description Ends a cart for good, or cancels the unshipped units of an order. It cannot be confirmed afterwards, so use this for a refund, and
-         *     `/expire` for an abandoned checkout. Repeating the request is safe. A fulfilled reservation returns 409. With `If-Match`, nothing is
-         *     released if the reservation has changed since you read it, so the `ETag` of a cart cannot cancel the order that it has become.
+         * @description Ends a cart for good, or cancels the unshipped units of an order. It cannot be confirmed
+         *     afterwards, so use this for a refund, and `/expire` for an abandoned checkout. Repeating the
+         *     request is safe. A fulfilled reservation returns 409. With `If-Match`, nothing is released if
+         *     the reservation has changed since you read it, so the `ETag` of a cart cannot cancel the order
+         *     that it has become.
          */
         post: operations["release_reservation"];
         delete?: never;
@@ -2071,8 +2162,8 @@ export interface paths {
         put?: never;
         /**
          * Record a return
-         * @description A line cannot have more units than were shipped and have not come back yet. With an `Idempotency-Key`, a retry returns the first response
-         *     and changes nothing.
+         * @description A line cannot have more units than were shipped and have not come back yet. With an
+         *     `Idempotency-Key`, a retry returns the first response and changes nothing.
          */
         post: operations["return_reservation"];
         delete?: never;
@@ -2092,9 +2183,10 @@ export interface paths {
         put?: never;
         /**
          * Take back a shipment
-         * @description Corrects shipments that never happened, the latest first. Their units are confirmed again, so none becomes available. They return to
-         *     `on_hand` too, unless a count has found them in the meantime, in which case the SKU may be short. A released order returns 409. Each
-         *     correction needs an `Idempotency-Key` of its own.
+         * @description Corrects shipments that never happened, the latest first. Their units are confirmed again, so
+         *     none becomes available. They return to `on_hand` too, unless a count has found them in the
+         *     meantime, in which case the SKU may be short. A released order returns 409. Each correction
+         *     needs an `Idempotency-Key` of its own.
          */
         post: operations["unfulfill_reservation"];
         delete?: never;
@@ -2112,7 +2204,8 @@ export interface paths {
         };
         /**
          * List schedules
-         * @description With `jobs:enqueue`, you see only schedules that were created with the same credentials; with `jobs:admin`, you see all of them.
+         * @description With `jobs:enqueue`, you see only schedules that were created with the same credentials; with
+         *     `jobs:admin`, you see all of them.
          */
         get: operations["list_schedules"];
         put?: never;
@@ -2133,15 +2226,16 @@ export interface paths {
         get?: never;
         /**
          * Create or update a schedule
-         * @description Enqueues a job each time the cron expression matches, only once however many servers are running. The job needs the same scopes as for
-         *     `POST /v1/jobs`. Repeating the request is safe. Omitted fields keep their values, and so do those of `job`.
+         * @description Enqueues a job each time the cron expression matches, only once however many servers are
+         *     running. The job needs the same scopes as for `POST /v1/jobs`. Repeating the request is safe.
+         *     Omitted fields keep their values, and so do those of `job`.
          */
         put: operations["put_schedule"];
         post?: never;
         /**
          * Delete a schedule
-         * @description Jobs that the schedule has already enqueued remain. With `jobs:enqueue`, you can delete only schedules that were created with the same
-         *     credentials.
+         * @description Jobs that the schedule has already enqueued remain. With `jobs:enqueue`, you can delete only
+         *     schedules that were created with the same credentials.
          */
         delete: operations["delete_schedule"];
         options?: never;
@@ -2158,11 +2252,13 @@ export interface paths {
         };
         /**
          * Search the catalog
-         * @description Returns active products with a total and facets. A product matches if a single variant meets all filters. Search does not need the
-         *     database, and reflects each change within a second. For callers with `catalog:write`, the request waits until the index has all changes.
-         *     They also find drafts, archived products and disabled variants if they send `status` or `sku`.
+         * @description Returns active products with a total and facets. A product matches if a single variant meets all
+         *     filters. Search does not need the database, and reflects each change within a second. For
+         *     callers with `catalog:write`, the request waits until the index has all changes. They also find
+         *     drafts, archived products and disabled variants if they send `status` or `sku`.
          *
-         *     A filter value that no active product has is not an error. It matches nothing, and is named in `unmatched_filters`.
+         *     A filter value that no active product has is not an error. It matches nothing, and is named in
+         *     `unmatched_filters`.
          */
         get: operations["search_products"];
         put?: never;
@@ -2182,8 +2278,8 @@ export interface paths {
         };
         /**
          * List the searches that found nothing or lost a word
-         * @description Searches by callers without `catalog:write` appear within about five seconds. Nothing about the caller is stored, and a text is deleted
-         *     30 days after its last miss.
+         * @description Searches by callers without `catalog:write` appear within about five seconds. Nothing about the
+         *     caller is stored, and a text is deleted 30 days after its last miss.
          */
         get: operations["list_search_misses"];
         put?: never;
@@ -2209,8 +2305,8 @@ export interface paths {
         get: operations["get_synonyms"];
         /**
          * Replace the synonyms
-         * @description A search for any phrase of a group also finds the others. The change reaches all servers within a second. Send `If-Match` to avoid
-         *     overwriting someone else's edit.
+         * @description A search for any phrase of a group also finds the others. The change reaches all servers within
+         *     a second. Send `If-Match` to avoid overwriting someone else's edit.
          */
         put: operations["put_synonyms"];
         post?: never;
@@ -2231,9 +2327,10 @@ export interface paths {
         put?: never;
         /**
          * Sign in
-         * @description This is how the console signs a person in; programs use API keys instead. The session ends after two hours unless it is extended.
-         *     It replaces the session in the request's cookie, which ends. Wrong passwords are rate limited, and pages of other origins get 403.
-         *     So does every attempt if `auth.passwords` is false.
+         * @description This is how the console signs a person in; programs use API keys instead. The session ends after
+         *     two hours unless it is extended. It replaces the session in the request's cookie, which ends.
+         *     Wrong passwords are rate limited, and pages of other origins get 403. So does every attempt if
+         *     `auth.passwords` is false.
          */
         post: operations["create_session"];
         /** Sign out */
@@ -2254,8 +2351,9 @@ export interface paths {
         put?: never;
         /**
          * Extend your session
-         * @description The session then ends in two hours, but at most twelve hours after it began. Other requests do not extend it, because a screen that
-         *     refreshes itself does not prove that someone is there. The session of a person whose role comes from a group is never extended.
+         * @description The session then ends in two hours, but at most twelve hours after it began. Other requests do
+         *     not extend it, because a screen that refreshes itself does not prove that someone is there. The
+         *     session of a person whose role comes from a group is never extended.
          */
         post: operations["extend_session"];
         delete?: never;
@@ -2275,8 +2373,8 @@ export interface paths {
         put?: never;
         /**
          * Sign in with a link
-         * @description This uses up a link from `stanchion people sign-in-link`, and needs neither a password nor the identity provider. Any other link
-         *     gets 404.
+         * @description This uses up a link from `stanchion people sign-in-link`, and needs neither a password nor the
+         *     identity provider. Any other link gets 404.
          */
         post: operations["use_sign_in_link"];
         delete?: never;
@@ -2350,7 +2448,8 @@ export interface paths {
         get: operations["get_shop"];
         /**
          * Set the shop's currency
-         * @description Prices and the markets' rates depend on this currency, so it cannot change while a product or a market exists.
+         * @description Prices and the markets' rates depend on this currency, so it cannot change while a product or a
+         *     market exists.
          */
         put: operations["put_shop"];
         post?: never;
@@ -2369,8 +2468,9 @@ export interface paths {
         };
         /**
          * List the sources
-         * @description Each server has its own connection to a broker, so the response describes only this server. It works while the database is unavailable.
-         *     To pause a source on all servers, disable the switch `source.NAME`.
+         * @description Each server has its own connection to a broker, so the response describes only this server. It
+         *     works while the database is unavailable. To pause a source on all servers, disable the switch
+         *     `source.NAME`.
          */
         get: operations["list_sources"];
         put?: never;
@@ -2390,9 +2490,10 @@ export interface paths {
         };
         /**
          * List stock levels
-         * @description A variant that has never received stock is sold out, and one that does not track its stock is always in stock. Callers without
-         *     `catalog:write` find only variants that are for sale, unless they name them with `sku`. If you sort by units, a SKU whose stock changes
-         *     between two pages can be skipped or repeated.
+         * @description A variant that has never received stock is sold out, and one that does not track its stock is
+         *     always in stock. Callers without `catalog:write` find only variants that are for sale, unless
+         *     they name them with `sku`. If you sort by units, a SKU whose stock changes between two pages can
+         *     be skipped or repeated.
          */
         get: operations["list_stock"];
         put?: never;
@@ -2414,14 +2515,17 @@ export interface paths {
         put?: never;
         /**
          * Set the stock levels of many SKUs
-         * @description The body has one JSON object per line, with the `sku`, the counted units `on_hand` including those that are sold and not shipped, and
-         *     optionally the `location`, the time `counted_at` and the `expected` previous value. Units that have arrived or left since `counted_at` are
-         *     applied on top. A count is accepted even if more units are promised. Lines are applied in their order. The response is a stream: read it
-         *     while sending the request. It has one line for each rejected line and each warning, and ends with a line that contains the `summary`.
+         * @description The body has one JSON object per line, with the `sku`, the counted units `on_hand` including
+         *     those that are sold and not shipped, and optionally the `location`, the time `counted_at` and
+         *     the `expected` previous value. Units that have arrived or left since `counted_at` are applied on
+         *     top. A count is accepted even if more units are promised. Lines are applied in their order. The
+         *     response is a stream: read it while sending the request. It has one line for each rejected line
+         *     and each warning, and ends with a line that contains the `summary`.
          *
-         *     With an `Idempotency-Key`, lines without `counted_at` have the time of the first attempt. A retry therefore undoes nothing: it applies the
-         *     lines that are still missing, and reports the others as `superseded`. The response then begins only after the first 256 KiB of the body,
-         *     which must be the same in a retry.
+         *     With an `Idempotency-Key`, lines without `counted_at` have the time of the first attempt. A
+         *     retry therefore undoes nothing: it applies the lines that are still missing, and reports the
+         *     others as `superseded`. The response then begins only after the first 256 KiB of the body, which
+         *     must be the same in a retry.
          */
         post: operations["count_stock"];
         delete?: never;
@@ -2441,8 +2545,9 @@ export interface paths {
         get: operations["get_stock_settings"];
         /**
          * Set the default low-stock threshold and safety stock
-         * @description Each value applies to all new and existing SKUs that have none of their own. If applying it takes more than a second, the response
-         *     has `applying` set, and the servers continue in the background. An event is sent for each SKU whose availability changes.
+         * @description Each value applies to all new and existing SKUs that have none of their own. If applying it
+         *     takes more than a second, the response has `applying` set, and the servers continue in the
+         *     background. An event is sent for each SKU whose availability changes.
          */
         put: operations["put_stock_settings"];
         post?: never;
@@ -2471,8 +2576,8 @@ export interface paths {
         head?: never;
         /**
          * Update a SKU's stock settings
-         * @description You can set these before the SKU has received any units. Lowering the backorder limit always succeeds. Confirmed backorders stay, and the
-         *     SKU is short if they exceed the new limit.
+         * @description You can set these before the SKU has received any units. Lowering the backorder limit always
+         *     succeeds. Confirmed backorders stay, and the SKU is short if they exceed the new limit.
          */
         patch: operations["update_stock"];
         trace?: never;
@@ -2488,8 +2593,9 @@ export interface paths {
         put?: never;
         /**
          * Adjust a SKU's stock level
-         * @description Adds received units, or writes off lost ones. A write-off succeeds even if the units are promised, and ends at 0. With `If-Match`, the stock
-         *     is changed only if its `ETag` matches. With an `Idempotency-Key`, a retry returns the first response and changes nothing.
+         * @description Adds received units, or writes off lost ones. A write-off succeeds even if the units are
+         *     promised, and ends at 0. With `If-Match`, the stock is changed only if its `ETag` matches. With
+         *     an `Idempotency-Key`, a retry returns the first response and changes nothing.
          */
         post: operations["adjust_stock"];
         delete?: never;
@@ -2507,7 +2613,8 @@ export interface paths {
         };
         /**
          * List a SKU's stock movements
-         * @description The movements and the opening balances add up to the stock level. They remain after the variant is deleted, and an unknown SKU has none.
+         * @description The movements and the opening balances add up to the stock level. They remain after the variant
+         *     is deleted, and an unknown SKU has none.
          */
         get: operations["list_movements"];
         put?: never;
@@ -2529,8 +2636,9 @@ export interface paths {
         put?: never;
         /**
          * Transfer units to another location
-         * @description Reservations keep their locations, so moving promised units leaves the first location short. Both movements are stored together or not at all. With an
-         *     `Idempotency-Key`, a retry returns the first response and changes nothing.
+         * @description Reservations keep their locations, so moving promised units leaves the first location short.
+         *     Both movements are stored together or not at all. With an `Idempotency-Key`, a retry returns the
+         *     first response and changes nothing.
          */
         post: operations["transfer_stock"];
         delete?: never;
@@ -2548,8 +2656,9 @@ export interface paths {
         };
         /**
          * List the switches
-         * @description Each job queue has a switch named `queue.NAME`. The list includes the switches for the image queues, sources and webhooks, and
-         *     every switch that has been set. This endpoint works while the database is unavailable.
+         * @description Each job queue has a switch named `queue.NAME`. The list includes the switches for the image
+         *     queues, sources and webhooks, and every switch that has been set. This endpoint works while the
+         *     database is unavailable.
          */
         get: operations["list_switches"];
         put?: never;
@@ -2570,8 +2679,8 @@ export interface paths {
         get?: never;
         /**
          * Set a switch permanently
-         * @description The value reaches the other servers in the same way as a mitigation. A mitigation that sets the same switch takes precedence until it
-         *     ends.
+         * @description The value reaches the other servers in the same way as a mitigation. A mitigation that sets the
+         *     same switch takes precedence until it ends.
          */
         put: operations["put_switch"];
         post?: never;
@@ -2590,21 +2699,22 @@ export interface paths {
         };
         /**
          * List the texts to translate
-         * @description Each row has an original text and its translation in one locale. Archived products are left out. A request reads at most 5,000
-         *     products, so follow `next_cursor` even if a page is empty.
+         * @description Each row has an original text and its translation in one locale. Archived products are left out.
+         *     A request reads at most 5,000 products, so follow `next_cursor` even if a page is empty.
          *
-         *     With `format=csv`, the response is a file with all rows and an empty column `translation`. If the database fails during the download,
-         *     the connection is closed.
+         *     With `format=csv`, the response is a file with all rows and an empty column `translation`. If
+         *     the database fails during the download, the connection is closed.
          */
         get: operations["list_translations"];
         put?: never;
         /**
          * Save translations
-         * @description Send rows from `GET /v1/translations` with a filled `translation`, as JSON or as up to 256 MiB of CSV. Each row is saved or rejected on
-         *     its own, so check `rejected` in the response. A damaged file is refused as a whole.
+         * @description Send rows from `GET /v1/translations` with a filled `translation`, as JSON or as up to 256 MiB
+         *     of CSV. Each row is saved or rejected on its own, so check `rejected` in the response. A damaged
+         *     file is refused as a whole.
          *
-         *     A row is rejected if someone has changed its translation since it was listed. If the original has changed, the row is saved, but
-         *     remains outdated. Repeating a request is harmless.
+         *     A row is rejected if someone has changed its translation since it was listed. If the original
+         *     has changed, the row is saved, but remains outdated. Repeating a request is harmless.
          */
         post: operations["save_translations"];
         delete?: never;
@@ -2622,8 +2732,8 @@ export interface paths {
         };
         /**
          * List variants
-         * @description Use it to find the variant of a SKU or a barcode. Callers without `catalog:write` see only variants that are for sale, and no private
-         *     fields. The response always comes from the database.
+         * @description Use it to find the variant of a SKU or a barcode. Callers without `catalog:write` see only
+         *     variants that are for sale, and no private fields. The response always comes from the database.
          */
         get: operations["list_variants"];
         put?: never;
@@ -2643,31 +2753,34 @@ export interface paths {
         };
         /**
          * Get a variant
-         * @description Callers without `catalog:write` see only variants that are for sale, and no private fields. The response always comes from the database;
-         *     a storefront should read the product, which is cached.
+         * @description Callers without `catalog:write` see only variants that are for sale, and no private fields. The
+         *     response always comes from the database; a storefront should read the product, which is cached.
          */
         get: operations["get_variant"];
         /**
          * Save a variant that you have read
-         * @description Works like `PATCH`, but the body can be the response to a `GET`: read-only fields are ignored, and so is a `price` that you have not
-         *     changed. Each field that the body has is replaced as a whole, and the others stay as they are.
+         * @description Works like `PATCH`, but the body can be the response to a `GET`: read-only fields are ignored,
+         *     and so is a `price` that you have not changed. Each field that the body has is replaced as a
+         *     whole, and the others stay as they are.
          */
         put: operations["put_variant"];
         post?: never;
         /**
          * Delete a variant
-         * @description Its stock is written off, so a variant that has units at any location also requires the scope `stock:write`. A variant cannot be deleted
-         *     while it is in a cart, in an unshipped order or in a bundle, or if it is the last one of its product.
+         * @description Its stock is written off, so a variant that has units at any location also requires the scope
+         *     `stock:write`. A variant cannot be deleted while it is in a cart, in an unshipped order or in a
+         *     bundle, or if it is the last one of its product.
          */
         delete: operations["delete_variant"];
         options?: never;
         head?: never;
         /**
          * Update a variant
-         * @description The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it. `If-Match` takes the `ETag` of the variant
-         *     or of its product, and fails only if this variant has been edited since. So price updates conflict neither with those of other variants
-         *     nor with a merchant who edits the product's text. Setting `stock` also requires the scope `stock:write`. A person also needs it to turn
-         *     off `track_stock`.
+         * @description The body is a JSON Merge Patch (RFC 7396): `null` removes a field, other values replace it.
+         *     `If-Match` takes the `ETag` of the variant or of its product, and fails only if this variant has
+         *     been edited since. So price updates conflict neither with those of other variants nor with a
+         *     merchant who edits the product's text. Setting `stock` also requires the scope `stock:write`. A
+         *     person also needs it to turn off `track_stock`.
          */
         patch: operations["update_variant"];
         trace?: never;
@@ -2681,8 +2794,9 @@ export interface paths {
         };
         /**
          * List the changes of a variant's price
-         * @description Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale has caused it. It requires
-         *     `catalog:write`, because it includes the prices from before the product was published.
+         * @description Lists each change of the price that shoppers pay, whether an edit or the start or end of a sale
+         *     has caused it. It requires `catalog:write`, because it includes the prices from before the
+         *     product was published.
          */
         get: operations["list_price_changes"];
         put?: never;
@@ -2702,8 +2816,8 @@ export interface paths {
         };
         /**
          * List the webhooks
-         * @description Without `ops`, you see a webhook only if you have the scopes for its event types. To pause a webhook, disable the switch
-         *     `webhook.NAME`. Its events then wait in the change feed.
+         * @description Without `ops`, you see a webhook only if you have the scopes for its event types. To pause a
+         *     webhook, disable the switch `webhook.NAME`. Its events then wait in the change feed.
          */
         get: operations["list_webhooks"];
         put?: never;
@@ -2728,19 +2842,21 @@ export interface paths {
         get: operations["get_webhook"];
         /**
          * Create or update a webhook
-         * @description A new webhook gets all changes after this request. An existing one keeps its secret and its waiting events. The caller also needs
-         *     the scopes of the old and the new event types: `catalog:read` for products and images, `catalog:write` for categories, `stock:read` for
-         *     stock and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is safe; if the response with the secret
-         *     was lost, rotate the secret.
+         * @description A new webhook gets all changes after this request. An existing one keeps its secret and its
+         *     waiting events. The caller also needs the scopes of the old and the new event types:
+         *     `catalog:read` for products and images, `catalog:write` for categories, `stock:read` for stock
+         *     and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is safe;
+         *     if the response with the secret was lost, rotate the secret.
          *
-         *     Product events name the slugs of drafts only if the webhook was created with `catalog:write`. Changing the URL of such a webhook
-         *     requires that scope too.
+         *     Product events name the slugs of drafts only if the webhook was created with `catalog:write`.
+         *     Changing the URL of such a webhook requires that scope too.
          */
         put: operations["put_webhook"];
         post?: never;
         /**
          * Delete a webhook
-         * @description Its waiting events and its log are dropped. Without `ops`, you also need the scopes for the event types.
+         * @description Its waiting events and its log are dropped. Without `ops`, you also need the scopes for the
+         *     event types.
          */
         delete: operations["delete_webhook"];
         options?: never;
@@ -2757,8 +2873,8 @@ export interface paths {
         };
         /**
          * List a webhook's recent delivery attempts
-         * @description An attempt appears within about a second. Deliveries to a broker are not logged. You also need the scopes for the webhook's event
-         *     types.
+         * @description An attempt appears within about a second. Deliveries to a broker are not logged. You also need
+         *     the scopes for the webhook's event types.
          */
         get: operations["list_webhook_attempts"];
         put?: never;
@@ -2778,9 +2894,9 @@ export interface paths {
         };
         /**
          * List a webhook's failed events
-         * @description These events kept failing while others were delivered. They are retried for a day. Resume the webhook to send them again. Once
-         *     the oldest has waited for 30 days, or there are more than 100,000, one `feed.gap` replaces them. You also need the scopes for the
-         *     webhook's event types.
+         * @description These events kept failing while others were delivered. They are retried for a day. Resume the
+         *     webhook to send them again. Once the oldest has waited for 30 days, or there are more than
+         *     100,000, one `feed.gap` replaces them. You also need the scopes for the webhook's event types.
          */
         get: operations["list_failed_events"];
         put?: never;
@@ -2802,8 +2918,9 @@ export interface paths {
         put?: never;
         /**
          * Replay events
-         * @description Resends all events since a point in time, with their original ids. A few earlier events may be included, and events that are still
-         *     waiting are never skipped. You also need the scopes for the event types, and `ops` if the webhook is defined in the configuration.
+         * @description Resends all events since a point in time, with their original ids. A few earlier events may be
+         *     included, and events that are still waiting are never skipped. You also need the scopes for the
+         *     event types, and `ops` if the webhook is defined in the configuration.
          */
         post: operations["replay_events"];
         delete?: never;
@@ -2823,9 +2940,10 @@ export interface paths {
         put?: never;
         /**
          * Resume a webhook
-         * @description Ends a pause that the receiver requested with `410` or `Retry-After`, and retries all failed events immediately, even those whose
-         *     automatic retries have ended. It does not change any switch, so a pause set by an operator remains. Without `ops`, you also need the
-         *     scopes for the event types.
+         * @description Ends a pause that the receiver requested with `410` or `Retry-After`, and retries all failed
+         *     events immediately, even those whose automatic retries have ended. It does not change any
+         *     switch, so a pause set by an operator remains. Without `ops`, you also need the scopes for the
+         *     event types.
          */
         post: operations["resume_webhook"];
         delete?: never;
@@ -2845,8 +2963,8 @@ export interface paths {
         put?: never;
         /**
          * Rotate a webhook's secret
-         * @description During the overlap, each request is signed with both the new secret and the earlier ones, so the receiver can switch at any time. You
-         *     also need the scopes for the event types.
+         * @description During the overlap, each request is signed with both the new secret and the earlier ones, so the
+         *     receiver can switch at any time. You also need the scopes for the event types.
          */
         post: operations["rotate_webhook_secret"];
         delete?: never;
@@ -2866,8 +2984,8 @@ export interface paths {
         put?: never;
         /**
          * Skip a webhook's waiting events
-         * @description The waiting and failed events are dropped, and the subscriber gets one `feed.gap` instead, so that it can copy the data again. A paused
-         *     webhook stays paused.
+         * @description The waiting and failed events are dropped, and the subscriber gets one `feed.gap` instead, so
+         *     that it can copy the data again. A paused webhook stays paused.
          */
         post: operations["skip_events"];
         delete?: never;
@@ -2887,8 +3005,9 @@ export interface paths {
         put?: never;
         /**
          * Send a test event
-         * @description Sends one `webhook.test` event and returns the result, even if the receiver fails. The event is not retried. You also need the
-         *     scopes for the event types, and `ops` if the webhook is defined in the configuration.
+         * @description Sends one `webhook.test` event and returns the result, even if the receiver fails. The event is
+         *     not retried. You also need the scopes for the event types, and `ops` if the webhook is defined
+         *     in the configuration.
          */
         post: operations["test_webhook"];
         delete?: never;
@@ -2906,21 +3025,22 @@ export interface paths {
         };
         /**
          * Download the translators' CSV
-         * @description Each row has an original text and its translation in one locale. Archived products are left out. A request reads at most 5,000
-         *     products, so follow `next_cursor` even if a page is empty.
+         * @description Each row has an original text and its translation in one locale. Archived products are left out.
+         *     A request reads at most 5,000 products, so follow `next_cursor` even if a page is empty.
          *
-         *     With `format=csv`, the response is a file with all rows and an empty column `translation`. If the database fails during the download,
-         *     the connection is closed.
+         *     With `format=csv`, the response is a file with all rows and an empty column `translation`. If
+         *     the database fails during the download, the connection is closed.
          */
         get: operations["export_translations"];
         put?: never;
         /**
          * Upload the translators' CSV
-         * @description Send rows from `GET /v1/translations` with a filled `translation`, as JSON or as up to 256 MiB of CSV. Each row is saved or rejected on
-         *     its own, so check `rejected` in the response. A damaged file is refused as a whole.
+         * @description Send rows from `GET /v1/translations` with a filled `translation`, as JSON or as up to 256 MiB
+         *     of CSV. Each row is saved or rejected on its own, so check `rejected` in the response. A damaged
+         *     file is refused as a whole.
          *
-         *     A row is rejected if someone has changed its translation since it was listed. If the original has changed, the row is saved, but
-         *     remains outdated. Repeating a request is harmless.
+         *     A row is rejected if someone has changed its translation since it was listed. If the original
+         *     has changed, the row is saved, but remains outdated. Repeating a request is harmless.
          */
         post: operations["import_translations"];
         delete?: never;
@@ -2957,7 +3077,10 @@ export interface components {
             id: string;
             /** @description Its kind. */
             kind: components["schemas"]["ActionKind"];
-            /** @description Id of the author: `person:ID`, `key:ID`, `token:SUBJECT`, or `command:NAME` for the command line. */
+            /**
+             * @description Id of the author: `person:ID`, `key:ID`, `token:SUBJECT`, or `command:NAME` for the command
+             *     line.
+             */
             author_id: string;
             /** @description The author's name at that time. */
             author_name: string;
@@ -2971,13 +3094,16 @@ export interface components {
              * @description Number of products and categories that it has changed. Counting stops at 10,000.
              */
             change_count: number;
-            /** @description Whether it has changed quantities or stock settings, which an undo with `stock: true` reverts. */
+            /**
+             * @description Whether it has changed quantities or stock settings, which an undo with `stock: true`
+             *     reverts.
+             */
             changes_stock: boolean;
             /** @description One of its changes. */
             example?: components["schemas"]["ChangeSubject"];
             /**
-             * @description For an edit that has updated `example`, the names of the changed fields, as in a `FieldDiff`. Missing if their old and new values
-             *     exceed 64 KiB.
+             * @description For an edit that has updated `example`, the names of the changed fields, as in a
+             *     `FieldDiff`. Missing if their old and new values exceed 64 KiB.
              */
             example_fields?: string[];
             /** @description The operation of a bulk change or an undo; missing if only a later release knows it. */
@@ -2995,8 +3121,8 @@ export interface components {
             product_ids?: string[] | null;
             /**
              * Format: date-time
-             * @description `previewed_at` of the preview. A product is skipped if the part that would change has been edited after this time. An undo keeps
-             *     later changes anyway.
+             * @description `previewed_at` of the preview. A product is skipped if the part that would change has been
+             *     edited after this time. An undo keeps later changes anyway.
              */
             unchanged_since?: string | null;
         };
@@ -3026,7 +3152,8 @@ export interface components {
             total: number;
             /**
              * Format: int64
-             * @description Number of products that the other fields cover. It is below `total` if the preview has run out of time.
+             * @description Number of products that the other fields cover. It is below `total` if the preview has run
+             *     out of time.
              */
             checked: number;
             /**
@@ -3042,17 +3169,27 @@ export interface components {
              */
             skipped: number;
             /**
-             * @description Number of variants that a sale will miss, by the key of each market that has any. For `start_sale`, they are for sale there but
-             *     will not get this sale, for example because they have their own price. For `end_sale`, they keep another sale there.
+             * @description Number of variants that a sale will miss, by the key of each market that has any. For
+             *     `start_sale`, they are for sale there but will not get this sale, for example because they
+             *     have their own price. For `end_sale`, they keep another sale there.
              */
             missed_by_market?: {
                 [key: string]: number;
             };
-            /** @description The first 50 products by id, each with its old and new prices. To see the others, preview 50 `product_ids` at a time. */
+            /**
+             * @description The first 50 products by id, each with its old and new prices. To see the others, preview 50
+             *     `product_ids` at a time.
+             */
             products: components["schemas"]["PreviewedProduct"][];
-            /** @description For an undo, the ids of the first 25,000 checked products and categories. Send some of them back to leave out the others. */
+            /**
+             * @description For an undo, the ids of the first 25,000 checked products and categories. Send some of them
+             *     back to leave out the others.
+             */
             product_ids?: string[];
-            /** @description For `start_sale`, the ids of all checked products for which shoppers would pay more at once, in the shop or in any market. */
+            /**
+             * @description For `start_sale`, the ids of all checked products for which shoppers would pay more at once,
+             *     in the shop or in any market.
+             */
             raised_product_ids?: string[];
             /** @description The first changes, with at most 100 fields in all. */
             changes: components["schemas"]["CatalogChange"][];
@@ -3086,9 +3223,10 @@ export interface components {
         /** @description All warnings of one kind. */
         ActionWarning: {
             /**
-             * @description `zero_price`, `removed_sale`, `raised_price` for a sale that makes shoppers pay more at once, or `price_jump` for a price that more
-             *     than doubles or falls by more than half. An undo warns only of a `kept_sale`, which is newer than the price that is undone, or less
-             *     than half of the restored one.
+             * @description `zero_price`, `removed_sale`, `raised_price` for a sale that makes shoppers pay more at
+             *     once, or `price_jump` for a price that more than doubles or falls by more than half. An undo
+             *     warns only of a `kept_sale`, which is newer than the price that is undone, or less than half
+             *     of the restored one.
              */
             kind: string;
             /** @description Explanation, as a sentence. */
@@ -3138,13 +3276,14 @@ export interface components {
             shed_per_second: number;
             /**
              * Format: double
-             * @description 95th percentile latency of the slowest route, accurate to within 19%; `null` if there were no requests. A percentile over all
-             *     requests would hide a slow route among the cached reads.
+             * @description 95th percentile latency of the slowest route, accurate to within 19%; `null` if there were
+             *     no requests. A percentile over all requests would hide a slow route among the cached reads.
              */
             p95_ms?: number | null;
             /**
              * Format: double
-             * @description Share of single-product reads that were not cache misses, from 0 to 1; `null` if there were no reads.
+             * @description Share of single-product reads that were not cache misses, from 0 to 1; `null` if there were
+             *     no reads.
              */
             cache_hit_ratio?: number | null;
             /**
@@ -3154,7 +3293,8 @@ export interface components {
             queue_depth?: number | null;
             /**
              * Format: double
-             * @description Share of its CPU cores that the busiest server has used, from 0 to 1; `null` if it was not measured. It is 0 outside Linux.
+             * @description Share of its CPU cores that the busiest server has used, from 0 to 1; `null` if it was not
+             *     measured. It is 0 outside Linux.
              */
             cpu_used_ratio?: number | null;
             /**
@@ -3164,7 +3304,8 @@ export interface components {
             memory_bytes?: number | null;
             /**
              * Format: double
-             * @description Mean duration of the slowest SQL statement; `null` if none has run. A mean over all statements would hide it.
+             * @description Mean duration of the slowest SQL statement; `null` if none has run. A mean over all
+             *     statements would hide it.
              */
             statement_ms?: number | null;
         };
@@ -3188,8 +3329,9 @@ export interface components {
             reason?: string | null;
             /**
              * Format: date-time
-             * @description Time at which the units arrived or left; by default now. It must not be in the future. A location that was counted at or after this
-             *     time keeps its `on_hand`, because the count has already seen the change.
+             * @description Time at which the units arrived or left; by default now. It must not be in the future. A
+             *     location that was counted at or after this time keeps its `on_hand`, because the count has
+             *     already seen the change.
              */
             occurred_at?: string | null;
         };
@@ -3197,7 +3339,10 @@ export interface components {
         AlertInput: {
             /** @description `firing` or `resolved`. Only firing alerts are investigated. */
             status: string;
-            /** @description Labels. The service is taken from `service_name`, `service` or `job`, and defaults to this server's service. */
+            /**
+             * @description Labels. The service is taken from `service_name`, `service` or `job`, and defaults to this
+             *     server's service.
+             */
             labels: {
                 [key: string]: string;
             };
@@ -3255,7 +3400,8 @@ export interface components {
             fulfilled: number;
         };
         /**
-         * @description Properties of a product or a variant, sorted by name. A value is a string, a number, a boolean, or an array of up to 64 of these.
+         * @description Properties of a product or a variant, sorted by name. A value is a string, a number, a boolean,
+         *     or an array of up to 64 of these.
          * @example {
          *       "color": "moss",
          *       "weight_g": 420
@@ -3278,7 +3424,10 @@ export interface components {
              * @example key.created
              */
             action: string;
-            /** @description Who has done it: `person:ID`, `key:ID`, `token:SUBJECT`, `command-line`, `investigator` or `server`. */
+            /**
+             * @description Who has done it: `person:ID`, `key:ID`, `token:SUBJECT`, `command-line`, `investigator` or
+             *     `server`.
+             */
             actor: string;
             /** @description The actor's name at that time. */
             actor_name?: string | null;
@@ -3301,8 +3450,8 @@ export interface components {
             next_cursor?: string | null;
         };
         /**
-         * @description Stock level of a SKU as shoppers see it, without counts. The safety stock does not count as available. The values
-         *     are ordered from worst to best.
+         * @description Stock level of a SKU as shoppers see it, without counts. The safety stock does not count as
+         *     available. The values are ordered from worst to best.
          * @enum {string}
          */
         Availability: "sold_out" | "backorder" | "low" | "in_stock";
@@ -3341,19 +3490,23 @@ export interface components {
             /** @description Products by their sold units, the most first. */
             items: components["schemas"]["BestSeller"][];
         };
-        /** @description An operation on each product, or on all its variants. It must have only the fields of its `type`. */
+        /**
+         * @description An operation on each product, or on all its variants. It must have only the fields of its
+         *     `type`.
+         */
         BulkOperation: {
             /** @description The type of the operation. */
             type: components["schemas"]["BulkOperationType"];
             /**
              * Format: int64
-             * @description For `set_price` and `add_to_price`: an amount in minor units. A negative one lowers the price.
+             * @description For `set_price` and `add_to_price`: an amount in minor units. A negative one lowers the
+             *     price.
              */
             amount?: number | null;
             /**
              * Format: int64
-             * @description Hundredths of a percent. For `scale_price`, 500 adds 5 % and -500 subtracts it. For `start_sale`, 2000 is 20 % off. Prices are
-             *     rounded half up.
+             * @description Hundredths of a percent. For `scale_price`, 500 adds 5 % and -500 subtracts it. For
+             *     `start_sale`, 2000 is 20 % off. Prices are rounded half up.
              */
             basis_points?: number | null;
             /**
@@ -3369,8 +3522,9 @@ export interface components {
             /** @description For `set_enabled`: whether the variants are for sale. */
             enabled?: boolean | null;
             /**
-             * @description For the operations on prices and sales, and for `set_enabled`: the key of the market to change instead of the shop. An `amount` is
-             *     then in that market's currency. `add_to_price` and `scale_price` skip converted prices, which would stop following the rate.
+             * @description For the operations on prices and sales, and for `set_enabled`: the key of the market to
+             *     change instead of the shop. An `amount` is then in that market's currency. `add_to_price`
+             *     and `scale_price` skip converted prices, which would stop following the rate.
              */
             market?: string | null;
             /** @description For `set_status`: the new status. */
@@ -3382,7 +3536,10 @@ export interface components {
              * @description For `undo`: the action to revert.
              */
             action_id?: string | null;
-            /** @description For `undo`: whether to revert the action's changes of quantities and stock settings too. This requires the scope `stock:write`. */
+            /**
+             * @description For `undo`: whether to revert the action's changes of quantities and stock settings too.
+             *     This requires the scope `stock:write`.
+             */
             stock?: boolean | null;
         };
         /**
@@ -3422,8 +3579,9 @@ export interface components {
             /** @description The changed fields; empty for a new or restored product. */
             fields: components["schemas"]["FieldDiff"][];
             /**
-             * @description The changes of its stock: `on_hand.LOCATION`, `confirmed` for imported orders, and settings such as `backorder_limit`. They need
-             *     the scope `stock:read`, and a product's history leaves them out.
+             * @description The changes of its stock: `on_hand.LOCATION`, `confirmed` for imported orders, and settings
+             *     such as `backorder_limit`. They need the scope `stock:read`, and a product's history leaves
+             *     them out.
              */
             stock?: components["schemas"]["FieldDiff"][];
         };
@@ -3462,7 +3620,10 @@ export interface components {
             seo_title?: string | null;
             /** @description Summary of the category's page for search engines. */
             seo_description?: string | null;
-            /** @description Whether a storefront should show the category in its menu. It has no effect on lists and filters. */
+            /**
+             * @description Whether a storefront should show the category in its menu. It has no effect on lists and
+             *     filters.
+             */
             in_menu: boolean;
             /** @description Ids of the products that `sort=featured` puts first, in order. */
             featured?: string[];
@@ -3488,13 +3649,15 @@ export interface components {
              */
             name?: string | null;
             /**
-             * @description Unique name for URLs: up to 200 lower-case letters of any script, digits and hyphens. The default is derived from the key.
-             *     The category's last 20 slugs keep working until another category takes them.
+             * @description Unique name for URLs: up to 200 lower-case letters of any script, digits and hyphens. The
+             *     default is derived from the key. The category's last 20 slugs keep working until another
+             *     category takes them.
              * @default null
              */
             slug?: string | null;
             /**
-             * @description Key of the parent, or `null` for the top level. The default is the key without its last part.
+             * @description Key of the parent, or `null` for the top level. The default is the key without its last
+             *     part.
              * @default null
              */
             parent?: string | null;
@@ -3551,10 +3714,12 @@ export interface components {
             items: components["schemas"]["Category"][];
         };
         /**
-         * @description Adds products to a category when it is searched. It has 1 to 16 conditions in total, and a single variant must satisfy all three lists.
+         * @description Adds products to a category when it is searched. It has 1 to 16 conditions in total, and a
+         *     single variant must satisfy all three lists.
          *
-         *     A condition is a search filter without URL encoding, such as `attribute=tags:linen`. It can use `attribute`, `attribute_min`,
-         *     `attribute_max`, `category`, `has_image`, `in_stock`, `on_sale`, `price_min` and `price_max`.
+         *     A condition is a search filter without URL encoding, such as `attribute=tags:linen`. It can use
+         *     `attribute`, `attribute_min`, `attribute_max`, `category`, `has_image`, `in_stock`, `on_sale`,
+         *     `price_min` and `price_max`.
          */
         CategoryRule: {
             /** @description Conditions that must all be met. */
@@ -3573,7 +3738,8 @@ export interface components {
         CategoryRuleAny: string[];
         CategoryRuleNone: string[];
         /**
-         * @description Kind of a finding. Those from `traffic-drop` to `repeated-calls` only say what was observed. The others name a measured cause.
+         * @description Kind of a finding. Those from `traffic-drop` to `repeated-calls` only say what was observed. The
+         *     others name a measured cause.
          * @enum {string}
          */
         CauseKind: "queueing" | "traffic-drop" | "stalled-consumer" | "client-errors" | "errors" | "slowdown" | "failed-calls" | "related-change" | "repeated-calls" | "slow-dependency" | "pool-exhaustion" | "slow-statement" | "queue-backlog" | "lock-pile-up" | "cold-cache" | "network-delay" | "io-saturation" | "cpu-load" | "garbage-collection" | "memory-pressure" | "log-storm" | "poison-jobs" | "traffic-surge" | "expensive-feature" | "greedy-client" | "hot-sku" | "database-down";
@@ -3586,7 +3752,10 @@ export interface components {
         ChangeKind: "created" | "updated" | "deleted";
         /** @description Page of changes. */
         ChangePage: {
-            /** @description Up to 500 changes. Changes with the same `key` are in commit order. The list is empty if nothing changed during the wait. */
+            /**
+             * @description Up to 500 changes. Changes with the same `key` are in commit order. The list is empty if
+             *     nothing changed during the wait.
+             */
             items: components["schemas"]["Change"][];
             /** @description `after` for the next request. It is never `null`. */
             next_cursor: string;
@@ -3609,7 +3778,10 @@ export interface components {
         ChangedJobs: {
             /** @description Whether the request was a dry run. */
             dry_run: boolean;
-            /** @description Jobs that this batch changes, oldest first. The list can be empty even if more batches follow. */
+            /**
+             * @description Jobs that this batch changes, oldest first. The list can be empty even if more batches
+             *     follow.
+             */
             jobs: string[];
             /** @description Selected jobs that stay as they are. */
             left: components["schemas"]["SkippedJob"][];
@@ -3637,13 +3809,13 @@ export interface components {
              */
             cost?: number | null;
             /**
-             * @description Whether the cost has already been incurred. If so, the tokens are always taken, even if the bucket goes below zero, and the call is
-             *     allowed if the bucket had a token before.
+             * @description Whether the cost has already been incurred. If so, the tokens are always taken, even if the
+             *     bucket goes below zero, and the call is allowed if the bucket had a token before.
              */
             postpaid?: boolean;
             /**
-             * @description Whether to add a `receipt` to the decision, with which you can give the tokens back within a minute. Requires a durable limit or a
-             *     quota, and cannot be combined with `postpaid`.
+             * @description Whether to add a `receipt` to the decision, with which you can give the tokens back within a
+             *     minute. Requires a durable limit or a quota, and cannot be combined with `postpaid`.
              */
             receipt?: boolean;
         };
@@ -3665,13 +3837,13 @@ export interface components {
              */
             cost?: number | null;
             /**
-             * @description Whether the cost has already been incurred. If so, the tokens are always taken, even if the bucket goes below zero, and the call is
-             *     allowed if the bucket had a token before.
+             * @description Whether the cost has already been incurred. If so, the tokens are always taken, even if the
+             *     bucket goes below zero, and the call is allowed if the bucket had a token before.
              */
             postpaid?: boolean;
             /**
-             * @description Whether to add a `receipt` to the decision, with which you can give the tokens back within a minute. Requires a durable limit or a
-             *     quota, and cannot be combined with `postpaid`.
+             * @description Whether to add a `receipt` to the decision, with which you can give the tokens back within a
+             *     minute. Requires a durable limit or a quota, and cannot be combined with `postpaid`.
              */
             receipt?: boolean;
             /** @description Several checks. All take their tokens or none does. */
@@ -3687,8 +3859,9 @@ export interface components {
         /** @description Request for jobs. */
         ClaimInput: {
             /**
-             * @description Name of the worker process, shown in the job. Give each process its own name and use it for all of that process's claims: the server
-             *     counts leases by name to find jobs that crash workers. Names are private to your credentials.
+             * @description Name of the worker process, shown in the job. Give each process its own name and use it for
+             *     all of that process's claims: the server counts leases by name to find jobs that crash
+             *     workers. Names are private to your credentials.
              * @example mailer-1
              */
             worker: string;
@@ -3699,7 +3872,8 @@ export interface components {
             max?: number | null;
             /**
              * Format: int64
-             * @description Maximum time to wait for a job; default 0. The response can be empty even before this time is over.
+             * @description Maximum time to wait for a job; default 0. The response can be empty even before this time
+             *     is over.
              */
             wait_seconds?: number | null;
             /**
@@ -3708,8 +3882,8 @@ export interface components {
              */
             lease_seconds?: number | null;
             /**
-             * @description Kinds of jobs that the worker supports. Parked jobs of these kinds become available again. Without this list, parked
-             *     jobs of all kinds are offered again once a minute.
+             * @description Kinds of jobs that the worker supports. Parked jobs of these kinds become available again.
+             *     Without this list, parked jobs of all kinds are offered again once a minute.
              */
             kinds?: components["schemas"]["ClaimInputKinds"];
         };
@@ -3718,7 +3892,8 @@ export interface components {
         ClaimedJob: {
             /**
              * Format: uuid
-             * @description Id of the job. It is the same for all attempts, so it can be used as an idempotency key for other services.
+             * @description Id of the job. It is the same for all attempts, so it can be used as an idempotency key for
+             *     other services.
              */
             id: string;
             /**
@@ -3753,10 +3928,14 @@ export interface components {
             max_attempts: number;
             /**
              * Format: double
-             * @description Maximum duration of the attempt. A later heartbeat ends the attempt as a timeout, unless it keeps a concurrency key.
+             * @description Maximum duration of the attempt. A later heartbeat ends the attempt as a timeout, unless it
+             *     keeps a concurrency key.
              */
             timeout_seconds: number;
-            /** @description `true` if the job has a concurrency key, which heartbeats can keep beyond the timeout with `keep_key`. Otherwise it is absent. */
+            /**
+             * @description `true` if the job has a concurrency key, which heartbeats can keep beyond the timeout with
+             *     `keep_key`. Otherwise it is absent.
+             */
             can_keep_key?: boolean;
             /**
              * Format: double
@@ -3888,17 +4067,20 @@ export interface components {
         /**
          * @description Limit for the jobs with one key that run at the same time in a queue, across all workers.
          *
-         *     Jobs get a place in the order in which they become due, and keep it until they are completed, dead or cancelled.
+         *     Jobs get a slot in the order in which they become due, and keep it until they are completed,
+         *     dead or cancelled.
          */
         ConcurrencyInput: {
             /**
-             * @description Key of at most 255 bytes, without control characters. It applies to all kinds of jobs in the queue.
+             * @description Key of at most 255 bytes, without control characters. It applies to all kinds of jobs in the
+             *     queue.
              * @example order-7
              */
             key: string;
             /**
              * Format: int32
-             * @description Number of jobs with this key that may run at once; default 1. If the jobs of a key disagree, the oldest one counts.
+             * @description Number of jobs with this key that may run at once; default 1. If the jobs of a key disagree,
+             *     the oldest one counts.
              */
             max?: number | null;
         };
@@ -3909,7 +4091,10 @@ export interface components {
         ConfidenceLevel: "high" | "medium" | "low";
         /** @description The paid units of a reservation. */
         ConfirmationInput: {
-            /** @description The paid lines, with at most the reserved quantity of each. The rest is released. Omit the field to confirm all lines. */
+            /**
+             * @description The paid lines, with at most the reserved quantity of each. The rest is released. Omit the
+             *     field to confirm all lines.
+             */
             lines?: components["schemas"]["ConfirmationInputLines"];
         };
         ConfirmationInputLines: components["schemas"]["Line"][];
@@ -3953,7 +4138,7 @@ export interface components {
             invalid: string;
         } | "unknown_sku" | "unknown_location" | "ambiguous_location" | "bundle" | {
             /** @description The location does not have the `expected` units. */
-            conflict: components["schemas"]["PresentStock"];
+            conflict: components["schemas"]["CurrentStock"];
         } | "locked";
         /** @description Line counts by result. */
         CountSummary: {
@@ -4019,6 +4204,14 @@ export interface components {
              */
             limits?: string[] | null;
         };
+        /** @description Current stock that differs from a count's expected quantity. */
+        CurrentStock: {
+            /**
+             * Format: int64
+             * @description Units on hand.
+             */
+            on_hand: number;
+        };
         /** @description The sales of one day. */
         DailySales: {
             /**
@@ -4029,7 +4222,8 @@ export interface components {
             date: string;
             /**
              * Format: int64
-             * @description Units that were confirmed on this day, without those that have been canceled since. A bundle is one unit.
+             * @description Units that were confirmed on this day, without those that have been canceled since. A bundle
+             *     is one unit.
              */
             sold: number;
             /**
@@ -4063,7 +4257,10 @@ export interface components {
             duration_ms: number;
             /** @description Reason why there was no response. */
             error?: string | null;
-            /** @description The first 500 characters of the response. Always `null` for a webhook from the configuration, or with custom headers. */
+            /**
+             * @description The first 500 characters of the response. Always `null` for a webhook from the
+             *     configuration, or with custom headers.
+             */
             response?: string | null;
         };
         /** @description Recent requests to a webhook. */
@@ -4100,7 +4297,8 @@ export interface components {
             fault: components["schemas"]["DrillFault"];
             /**
              * Format: date-time
-             * @description Time of the last request for a fault, or else the start of the traffic; `null` while no drill runs.
+             * @description Time of the last request for a fault, or else the start of the traffic; `null` while no
+             *     drill runs.
              */
             started_at: string | null;
             /**
@@ -4208,19 +4406,26 @@ export interface components {
         };
         /** @description An empty object. */
         ExpiryInput: Record<string, unknown>;
-        /** @description An attribute's values among the matches. The filter on this attribute is ignored, so that a shopper can select more values. */
+        /**
+         * @description An attribute's values among the matches. The filter on this attribute is ignored, so that a
+         *     shopper can select more values.
+         */
         Facet: {
             /** @description Name of the attribute or option, or `category`. */
             name: string;
             /** @description Translation of the name, if the requested `locale` has one. */
             label?: string;
-            /** @description The 100 most common values and the selected ones. Sizes and numbers are in their natural order, and other values by count. */
+            /**
+             * @description The 100 most common values and the selected ones. Sizes and numbers are in their natural
+             *     order, and other values by count.
+             */
             values: components["schemas"]["FacetValue"][];
             /** @description Whether there are more than 100 values. */
             truncated: boolean;
             /**
              * Format: double
-             * @description The lowest number, if most of the values are numbers. Like `max`, it also covers the values beyond the first 100.
+             * @description The lowest number, if most of the values are numbers. Like `max`, it also covers the values
+             *     beyond the first 100.
              */
             min?: number;
             /**
@@ -4231,7 +4436,10 @@ export interface components {
         };
         /** @description A value of a facet. */
         FacetValue: {
-            /** @description Value for the parameter `attribute` or `category`. Of several spellings such as `L` and `l`, it is the most common one. */
+            /**
+             * @description Value for the parameter `attribute` or `category`. Of several spellings such as `L` and `l`,
+             *     it is the most common one.
+             */
             value: string;
             /** @description Translation of the value or of a category's name, if the requested `locale` has one. */
             label?: string;
@@ -4264,7 +4472,8 @@ export interface components {
             message?: string;
             /**
              * Format: int64
-             * @description Delay before the next attempt, for the reasons `error` and `snoozed`. The default for `error` is the job's backoff.
+             * @description Delay before the next attempt, for the reasons `error` and `snoozed`. The default for
+             *     `error` is the job's backoff.
              */
             retry_after_seconds?: number | null;
         };
@@ -4285,7 +4494,8 @@ export interface components {
             failed_at: string;
             /**
              * Format: date-time
-             * @description Time of the next attempt; `null` if the automatic retries have ended. Resume the webhook to send it again.
+             * @description Time of the next attempt; `null` if the automatic retries have ended. Resume the webhook to
+             *     send it again.
              */
             retry_at?: string | null;
         };
@@ -4323,7 +4533,10 @@ export interface components {
             service: string;
             /** @description Name of one such span. */
             operation: string;
-            /** @description One of the messages, without secrets and at most 200 bytes long; empty if the telemetry has none. */
+            /**
+             * @description One of the messages, without secrets and at most 200 bytes long; empty if the telemetry has
+             *     none.
+             */
             message: string;
             /**
              * Format: int64
@@ -4348,19 +4561,24 @@ export interface components {
          * @enum {string}
          */
         Fallback: "deny" | "allow" | "share";
-        /** @description A field that an import would change. A value of more than 160 characters is shortened to the text around its first difference. */
+        /**
+         * @description A field that an import would change. A value of more than 160 characters is shortened to the
+         *     text around its first difference.
+         */
         FieldChange: {
             /**
-             * @description A field of the product or the variant, `sale/price`, `sale/starts_at`, `sale/ends_at`, `options/NAME`, `attributes/NAME`,
-             *     `private_attributes/NAME`, `quantity`, `quantity/LOCATION`, or `confirmed` for the units in unshipped orders. The variant's own
-             *     description and attributes have the prefix `variant/`, and its fields in a market `markets/KEY/`. A variant whose new `sku` is
-             *     `null` would be removed. Translated texts and their `outdated` have the prefix `translations/TAG/`.
+             * @description A field of the product or the variant, `sale/price`, `sale/starts_at`, `sale/ends_at`,
+             *     `options/NAME`, `attributes/NAME`, `private_attributes/NAME`, `quantity`,
+             *     `quantity/LOCATION`, or `confirmed` for the units in unshipped orders. The variant's own
+             *     description and attributes have the prefix `variant/`, and its fields in a market
+             *     `markets/KEY/`. A variant whose new `sku` is `null` would be removed. Translated texts and
+             *     their `outdated` have the prefix `translations/TAG/`.
              * @example regular_price
              */
             field: string;
             /**
-             * @description Current value; `null` if there is none. `regular_price`, `sale/price` and `cost` are objects with `amount`, `decimal` and
-             *     `currency`.
+             * @description Current value; `null` if there is none. `regular_price`, `sale/price` and `cost` are objects
+             *     with `amount`, `decimal` and `currency`.
              */
             old: unknown;
             /** @description Value after the import; `null` if there is none. */
@@ -4369,9 +4587,9 @@ export interface components {
         /** @description A field with its values before and after a change. */
         FieldDiff: {
             /**
-             * @description Name of the field, `attributes.NAME`, `private_attributes.NAME`, `markets.KEY.FIELD`, `translations.TAG.FIELD`, `images`, or
-             *     `variant` for an added or removed variant. A translation's value has its `text`, a description's `html`, and a hash of the
-             *     `original`.
+             * @description Name of the field, `attributes.NAME`, `private_attributes.NAME`, `markets.KEY.FIELD`,
+             *     `translations.TAG.FIELD`, `images`, or `variant` for an added or removed variant. A
+             *     translation's value has its `text`, a description's `html`, and a hash of the `original`.
              * @example regular_price
              */
             field: string;
@@ -4434,7 +4652,10 @@ export interface components {
         FormerSku: {
             /** @description The SKU. */
             sku: string;
-            /** @description Value of `cursor` for the movements of that SKU, which skips those of any variant that has taken it since. */
+            /**
+             * @description Value of `cursor` for the movements of that SKU, which skips those of any variant that has
+             *     taken it since.
+             */
             cursor: string;
         };
         /** @description A shipment. */
@@ -4442,15 +4663,17 @@ export interface components {
             /** @description The shipped units. Omit the field to ship all unshipped units that are on the shelf. */
             lines?: components["schemas"]["FulfillmentInputLines"];
             /**
-             * @description Code of the location that ships them. By default, units leave from where they are allocated. Backordered units, and those of `lines`
-             *     that are missing from their shelf, leave from the first locations that have free units.
+             * @description Code of the location that ships them. By default, units leave from where they are allocated.
+             *     Backordered units, and those of `lines` that are missing from their shelf, leave from the
+             *     first locations that have free units.
              * @example berlin
              */
             location?: string | null;
             /**
              * Format: date-time
-             * @description Time at which the parcel left; by default now. It must not be in the future. A location that was counted at or after this
-             *     time keeps its `on_hand`, because the count has already seen the change.
+             * @description Time at which the parcel left; by default now. It must not be in the future. A location that
+             *     was counted at or after this time keeps its `on_hand`, because the count has already seen
+             *     the change.
              */
             occurred_at?: string | null;
         };
@@ -4510,17 +4733,21 @@ export interface components {
             server: string;
             /**
              * Format: int64
-             * @description When starting a mitigation: the number of requests to this server in the last 60 seconds that it would have affected.
+             * @description When starting a mitigation: the number of requests to this server in the last 60 seconds
+             *     that it would have affected.
              */
             affected_requests?: number | null;
             /**
-             * @description Whether the change is stored in the database, including its synchronous standby. If not, send it to each server yourself. This
-             *     server stores it once the database is available.
+             * @description Whether the change is stored in the database, including its synchronous standby. If not,
+             *     send it to each server yourself. This server stores it once the database is available.
              */
             stored: boolean;
             /** @description Servers on which the change is in effect. Empty for a dry run. */
             confirmed_by: string[];
-            /** @description Servers that did not confirm the change within two seconds. They cannot be determined while the database is unavailable. */
+            /**
+             * @description Servers that did not confirm the change within two seconds. They cannot be determined while
+             *     the database is unavailable.
+             */
             unconfirmed: string[];
         };
         /** @description Heartbeat of a worker. */
@@ -4542,34 +4769,43 @@ export interface components {
             lease_seconds?: number | null;
             progress?: components["schemas"]["ProgressInput"] | null;
             /**
-             * @description Extends the lease for up to an hour beyond the timeout, so that the job keeps its concurrency key while its handler is still
-             *     running. Report the timeout with `fail` when the handler has ended. Send this only if the claimed job has `can_keep_key`.
+             * @description Extends the lease for up to an hour beyond the timeout, so that the job keeps its
+             *     concurrency key while its handler is still running. Report the timeout with `fail` when the
+             *     handler has ended. Send this only if the claimed job has `can_keep_key`.
              */
             keep_key?: boolean;
         };
         /** @description Response to a heartbeat. */
         HeartbeatResult: {
-            /** @description Whether the job is to be cancelled. If so, stop it and send `fail` with the reason `given_back`. */
+            /**
+             * @description Whether the job is to be cancelled. If so, stop it and send `fail` with the reason
+             *     `given_back`.
+             */
             cancel_requested: boolean;
         };
         /** @description A line of a reservation, or a component of such a line. */
         HeldLine: {
-            /** @description The SKU. Once the reservation is confirmed, it follows a change of the product's SKU. */
+            /**
+             * @description The SKU. If the product gets a new SKU after the reservation is confirmed, this shows the
+             *     new one.
+             */
             sku: string;
             /**
              * Format: int64
-             * @description Number of units, including shipped ones. For a component, this is the total for all bundles in its line.
+             * @description Number of units, including shipped ones. For a component, this is the total for all bundles
+             *     in its line.
              */
             quantity: number;
             /**
-             * @description Whether the line holds units. A line of an untracked SKU holds none, until the SKU is tracked and the line is paid for. A bundle
-             *     holds units if one of its components does.
+             * @description Whether the line reserves stock. It is `false` for an untracked SKU, unless tracking is
+             *     turned on and the line is paid for. For a bundle, it is `true` if any component reserves
+             *     stock.
              */
             counted: boolean;
             /**
              * Format: int64
-             * @description Number of units that are promised but have no location yet, because they were not in stock. For a bundle, it is the number of
-             *     bundles that lack a component.
+             * @description Number of units that are promised but have no location yet, because they were not in stock.
+             *     For a bundle, it is the number of bundles that lack a component.
              */
             backordered: number;
             /**
@@ -4582,7 +4818,10 @@ export interface components {
              * @description Number of shipped units that came back.
              */
             returned: number;
-            /** @description The locations of the units that are not backordered; empty for an uncounted line and for a bundle. */
+            /**
+             * @description The locations of the units that are not backordered; empty for an uncounted line and for a
+             *     bundle.
+             */
             allocations: components["schemas"]["Allocation"][];
             /** @description The contents of a bundle when the line was added or last increased, sorted by SKU. */
             components?: components["schemas"]["HeldLine"][];
@@ -4644,8 +4883,9 @@ export interface components {
              */
             height: number;
             /**
-             * @description URL of the largest JPEG or PNG rendition, or of the largest rendition if there is neither. It is missing while the image has no
-             *     renditions, and is relative to the server unless `media.public_url` is set.
+             * @description URL of the largest JPEG or PNG rendition, or of the largest rendition if there is neither.
+             *     It is missing while the image has no renditions, and is relative to the server unless
+             *     `media.public_url` is set.
              */
             url?: string | null;
             /** @description Available sizes and formats. */
@@ -4672,7 +4912,8 @@ export interface components {
             alt?: string | null;
             /**
              * Format: int64
-             * @description Position, 0 to 1,000,000. If another image has it, the images between the old and the new position move by one.
+             * @description Position, 0 to 1,000,000. If another image has it, the images between the old and the new
+             *     position move by one.
              * @default null
              */
             position?: number | null;
@@ -4691,11 +4932,17 @@ export interface components {
         ImportLine: components["schemas"]["BadLine"] | {
             /** @description Counts of the import. */
             summary: components["schemas"]["ImportSummary"];
-            /** @description Findings from the comparison with the stored products, such as a change of status or a tenfold price. */
+            /**
+             * @description Findings from the comparison with the stored products, such as a change of status or a
+             *     tenfold price.
+             */
             warnings?: components["schemas"]["ShopFileWarning"][] | null;
             file?: components["schemas"]["ShopFileReport"] | null;
             missing?: components["schemas"]["ImportMissing"] | null;
-            /** @description In a dry run: the variants that would be created or changed, with their fields. These are the first 200 by SKU. */
+            /**
+             * @description In a dry run: the variants that would be created or changed, with their fields. These
+             *     are the first 200 by SKU.
+             */
             changes?: components["schemas"]["ProductChange"][] | null;
             error?: components["schemas"]["Problem"] | null;
         };
@@ -4713,7 +4960,10 @@ export interface components {
             variants: number;
             /** @description The first 1,000 of both. */
             items: components["schemas"]["ImportMissingItem"][];
-            /** @description Whether the products were archived and the variants disabled, or would be without the dry run. */
+            /**
+             * @description Whether the products were archived and the variants disabled, or would be without the dry
+             *     run.
+             */
             withdrawn: boolean;
             /** @description Reason why the comparison was skipped, or why a product could not be withdrawn. */
             failure?: string | null;
@@ -4736,7 +4986,10 @@ export interface components {
             /** @description An earlier line has the same SKU. */
             duplicate_sku: components["schemas"]["EarlierLine"];
         } | "too_many_skus";
-        /** @description Counts of an import. They count variants, except that a line or row without an accepted variant counts once. */
+        /**
+         * @description Counts of an import. They count variants, except that a line or row without an accepted variant
+         *     counts once.
+         */
         ImportSummary: {
             /**
              * Format: int64
@@ -4785,12 +5038,14 @@ export interface components {
             failed: number;
             /**
              * Format: int64
-             * @description Images from earlier imports that a job now removes, and images in the file that a client has deleted.
+             * @description Images from earlier imports that a job now removes, and images in the file that a client has
+             *     deleted.
              */
             removed: number;
             /**
              * Format: int64
-             * @description Images from earlier imports that are no longer in the file. They stay until their replacements are ready.
+             * @description Images from earlier imports that are no longer in the file. They stay until their
+             *     replacements are ready.
              */
             kept: number;
         };
@@ -4835,9 +5090,15 @@ export interface components {
             services: string[];
             /** @description Up to five groups of failures since the onset. The most common new one is first. */
             failures: components["schemas"]["FailureGroup"][];
-            /** @description Up to 15 properties that set the affected requests apart; empty if the traces show no symptom. */
+            /**
+             * @description Up to 15 properties that set the affected requests apart; empty if the traces show no
+             *     symptom.
+             */
             differences: components["schemas"]["Difference"][];
-            /** @description Up to 15 waits, operations, attributes and log lines that changed at the onset. They can be causes, effects or unrelated. */
+            /**
+             * @description Up to 15 waits, operations, attributes and log lines that changed at the onset. They can be
+             *     causes, effects or unrelated.
+             */
             coincidences: string[];
             /** @description Missing signals and other problems with the telemetry. */
             limitations: string[];
@@ -4898,7 +5159,8 @@ export interface components {
             end_reason?: components["schemas"]["MitigationEnd"] | null;
             /**
              * Format: int32
-             * @description `data.version` of the event that announces this entry to webhooks; `null` if it is not announced.
+             * @description `data.version` of the event that announces this entry to webhooks; `null` if it is not
+             *     announced.
              */
             announcement?: number | null;
         };
@@ -4934,7 +5196,10 @@ export interface components {
              * @description `cursor` for the next page; `null` on the last page.
              */
             next_cursor?: string | null;
-            /** @description `false` if the database is unavailable. The page then contains only recent incidents of this server. */
+            /**
+             * @description `false` if the database is unavailable. The page then contains only recent incidents of this
+             *     server.
+             */
             complete: boolean;
             /** @description Three burn rates for each service whose telemetry this server has. Its own service is first. */
             burn_rates: components["schemas"]["BurnRate"][];
@@ -4991,19 +5256,26 @@ export interface components {
             /** @description Result that the worker returned with the completion; otherwise `null`. */
             result: unknown;
             /**
-             * @description Credentials that enqueued the job or created its schedule, such as `key:ID`, or `role:NAME` for the SQL function; `null` for
-             *     other jobs.
+             * @description Credentials that enqueued the job or created its schedule, such as `key:ID`, or `role:NAME`
+             *     for the SQL function; `null` for other jobs.
              */
             producer?: string | null;
-            /** @description Hash of the job's input, which is the unit of quarantine. Only jobs that process the same content, such as an image, share it. */
+            /**
+             * @description Hash of the job's input, which is the unit of quarantine. Only jobs that process the same
+             *     content, such as an image, share it.
+             */
             input: string;
             policy: components["schemas"]["Policy"];
             concurrency?: components["schemas"]["Concurrency"] | null;
-            /** @description Whether the job is due, but waits for a place of its concurrency key. Its `state` is `waiting`. */
+            /**
+             * @description Whether the job is due, but waits for a slot of its concurrency key. Its `state` is
+             *     `waiting`.
+             */
             blocked: boolean;
             /**
              * Format: uuid
-             * @description The oldest job that has such a place; `null` unless this job is blocked, and for a moment before it is admitted.
+             * @description The oldest job that has such a slot; `null` unless this job is blocked, and for a moment
+             *     before it is admitted.
              */
             blocked_by?: string | null;
             /**
@@ -5078,7 +5350,10 @@ export interface components {
         };
         /** @description Filter for jobs. A missing field matches all. */
         JobFilter: {
-            /** @description State of the job. The default is `dead`, except that a cancellation takes all unfinished jobs. */
+            /**
+             * @description State of the job. The default is `dead`, except that a cancellation takes all unfinished
+             *     jobs.
+             */
             state?: components["schemas"]["JobState"];
             /** @description Name of the queue. */
             queue?: string;
@@ -5103,7 +5378,10 @@ export interface components {
              * @example mail
              */
             queue: string;
-            /** @description Arguments for the worker: any JSON value of at most 64 KiB. Put larger data into an object store, and send its key. */
+            /**
+             * @description Arguments for the worker: any JSON value of at most 64 KiB. Put larger data into an object
+             *     store, and send its key.
+             */
             args?: unknown;
             /**
              * Format: int32
@@ -5127,7 +5405,10 @@ export interface components {
         };
         /** @description Page of jobs. */
         JobPage: {
-            /** @description Jobs, the newest first. A page can have fewer jobs than `limit`, or none, even if more pages follow. */
+            /**
+             * @description Jobs, the newest first. A page can have fewer jobs than `limit`, or none, even if more pages
+             *     follow.
+             */
             items: components["schemas"]["Job"][];
             /**
              * Format: uuid
@@ -5220,13 +5501,15 @@ export interface components {
              */
             revoked_at?: string | null;
             /**
-             * @description Creator: `key:ID` for another key, `person:ID` for a person, or `token:SUBJECT` for a token. `null` for the command line.
+             * @description Creator: `key:ID` for another key, `person:ID` for a person, or `token:SUBJECT` for a token.
+             *     `null` for the command line.
              * @example key:01973c1e-5a0b-7c3e-9f0e-6d2b8a4c1f57
              */
             created_by?: string | null;
             /**
-             * @description Whether the key stems from a person who was removed, got another role or password, or has their role from a group. It can then
-             *     manage neither people nor keys, but keeps its other rights until you revoke it.
+             * @description Whether the key stems from a person who was removed, got another role or password, or has
+             *     their role from a group. It can then manage neither people nor keys, but keeps its other
+             *     rights until you revoke it.
              */
             orphaned?: boolean;
         };
@@ -5244,14 +5527,20 @@ export interface components {
              *     ]
              */
             scopes: components["schemas"]["Scope"][];
-            /** @description Queues to which the key is limited. The caller must have all of them. By default the key has the same queues as the caller. */
+            /**
+             * @description Queues to which the key is limited. The caller must have all of them. By default the key has
+             *     the same queues as the caller.
+             */
             queues?: components["schemas"]["KeyInputQueues"];
-            /** @description Rate limits to which the key is restricted. The caller must have all of them. By default the key has the same limits as the caller. */
+            /**
+             * @description Rate limits to which the key is restricted. The caller must have all of them. By default the
+             *     key has the same limits as the caller.
+             */
             limits?: components["schemas"]["KeyInputLimits"];
             /**
              * Format: int64
-             * @description Lifetime in seconds. The maximum, which is also the default, is the remaining lifetime of the key that creates this one, or
-             *     `auth.key_max_days` if a token creates it.
+             * @description Lifetime in seconds. The maximum, which is also the default, is the remaining lifetime of
+             *     the key that creates this one, or `auth.key_max_days` if a token creates it.
              */
             expires_in_seconds?: number;
         };
@@ -5295,7 +5584,10 @@ export interface components {
             };
         };
         LabelGroupChange: components["schemas"]["LabelGroupInput"] | null;
-        /** @description Changes the translations of one option or attribute. Each has 1 to 1,000 characters, and `null` removes it. */
+        /**
+         * @description Changes the translations of one option or attribute. Each has 1 to 1,000 characters, and `null`
+         *     removes it.
+         */
         LabelGroupInput: {
             /**
              * @description Translation of its name.
@@ -5345,7 +5637,8 @@ export interface components {
             fallback: components["schemas"]["Fallback"];
             /**
              * Format: int32
-             * @description Number of servers for the fallback `share`. If it is missing, the registered servers are counted.
+             * @description Number of servers for the fallback `share`. If it is missing, the registered servers are
+             *     counted.
              */
             servers?: number | null;
             /** @description Whether the limit only counts the requests that it would deny, and allows all. */
@@ -5429,16 +5722,21 @@ export interface components {
             reset_after_seconds: number;
             /**
              * Format: int64
-             * @description Maximum number of tokens that could currently be granted beyond the limit. 0 if the limit is exact.
+             * @description Maximum number of tokens that could currently be granted beyond the limit. 0 if the limit is
+             *     exact.
              */
             bound: number;
             /**
-             * @description Receipt for `POST /v1/limits/{name}/return`, if the check asked for one. It is missing if the check took no tokens from the
-             *     database: after a denial, with a cost of 0, or during a fallback.
+             * @description Receipt for `POST /v1/limits/{name}/return`, if the check asked for one. It is missing if
+             *     the check took no tokens from the database: after a denial, with a cost of 0, or during a
+             *     fallback.
              */
             receipt?: string;
         };
-        /** @description Settings of a rate limit. The defaults apply to a new limit. In an update, omitted fields keep their values. */
+        /**
+         * @description Settings of a rate limit. The defaults apply to a new limit. In an update, omitted fields keep
+         *     their values.
+         */
         LimitInput: {
             /** @description Required, except for a quota, whose rate follows from its `burst`. */
             rate?: components["schemas"]["Rate"];
@@ -5450,15 +5748,18 @@ export interface components {
             burst: number;
             quota?: components["schemas"]["Quota"];
             /**
-             * @description How requests are assigned to buckets. With the default, `check`, your applications check the limit themselves. With any other value,
-             *     the limit applies to this API's routes.
+             * @description How requests are assigned to buckets. With the default, `check`, your applications check the
+             *     limit themselves. With any other value, the limit applies to this API's routes.
              */
             per?: components["schemas"]["LimitPer"];
             /** @description Callers that the limit applies to; default `all`. */
             callers?: components["schemas"]["LimitCallers"];
             /** @description Routes that the limit applies to, from `routes` of `GET /v1/limits`; default all of them. */
             routes?: components["schemas"]["LimitInputRoutes"];
-            /** @description Decision if the buckets are unavailable; default `deny`. On routes, the default is `share`, and `deny` is not allowed. */
+            /**
+             * @description Decision if the buckets are unavailable; default `deny`. On routes, the default is `share`,
+             *     and `deny` is not allowed.
+             */
             fallback?: components["schemas"]["Fallback"];
             /**
              * Format: int32
@@ -5468,8 +5769,8 @@ export interface components {
             /** @description Whether the limit only counts the requests that it would deny, and allows all. */
             shadow?: boolean;
             /**
-             * @description Whether the buckets are in the database, whichever store `limiter.backend` selects. The default is false, except for a quota,
-             *     which is always durable.
+             * @description Whether the buckets are in the database, whichever store `limiter.backend` selects. The
+             *     default is false, except for a quota, which is always durable.
              */
             durable?: boolean;
             /**
@@ -5477,7 +5778,10 @@ export interface components {
              * @description Number of parts of each bucket in a Redis Cluster; default 1.
              */
             parts?: number | null;
-            /** @description How many tokens a bucket has before its first use; default `auto`. On routes, it is always `full`. */
+            /**
+             * @description How many tokens a bucket has before its first use; default `auto`. On routes, it is always
+             *     `full`.
+             */
             initial?: components["schemas"]["InitialTokens"];
         };
         /** @example [] */
@@ -5486,7 +5790,10 @@ export interface components {
         LimitList: {
             /** @description Limits from the configuration file, then at most 1,000 stored limits, sorted by name. */
             items: components["schemas"]["Limit"][];
-            /** @description Routes to which a stored limit can apply. There are none if `limiter.enabled` is false, and then no limit applies to a route. */
+            /**
+             * @description Routes to which a stored limit can apply. There are none if `limiter.enabled` is false, and
+             *     then no limit applies to a route.
+             */
             routes: string[];
         };
         /** @description A bucket key with its own rate and burst. */
@@ -5524,7 +5831,10 @@ export interface components {
              */
             quantity: number;
         };
-        /** @description What has become of the units of an order's line. For a bundle, it counts whole bundles. */
+        /**
+         * @description How many units of an order's line were ordered, canceled, shipped and returned. For a bundle, it
+         *     counts whole bundles.
+         */
         LineTotals: {
             /** @description The SKU with which the line was confirmed, even if the product has another one by now. */
             sku: string;
@@ -5535,7 +5845,8 @@ export interface components {
             ordered: number;
             /**
              * Format: int64
-             * @description Number of units that will not ship, because the order was reduced or released. It never falls.
+             * @description Number of units that will not ship, because the order was reduced or released. It never
+             *     falls.
              */
             canceled: number;
             /**
@@ -5577,8 +5888,8 @@ export interface components {
         LocaleInput: {
             status?: components["schemas"]["LocaleStatus"] | null;
             /**
-             * @description The labels to change, by the name of their option or attribute in any case. `null` removes all labels of a name. A locale can have
-             *     20,000 labels with 4 MiB in all.
+             * @description The labels to change, by the name of their option or attribute in any case. `null` removes
+             *     all labels of a name. A locale can have 20,000 labels with 4 MiB in all.
              */
             labels?: components["schemas"]["LocaleInputLabels"];
             /** @description Must be the tag in the path, if it is sent. */
@@ -5631,10 +5942,14 @@ export interface components {
             name: string;
             /**
              * Format: int32
-             * @description Reservations try locations with a lower number first. In a tie, `default` comes first, and the others follow by code.
+             * @description Reservations try locations with a lower number first. In a tie, `default` comes first, and
+             *     the others follow by code.
              */
             priority: number;
-            /** @description Whether its units are for sale. Otherwise it holds damaged, quarantined or incoming units, which count in no total. */
+            /**
+             * @description Whether its units are for sale. Use `false` for damaged, quarantined or incoming units,
+             *     which are then left out of all totals.
+             */
             sellable: boolean;
             /** @description Whether shoppers may ask what is available here. It is omitted while it is `false`. */
             public?: boolean;
@@ -5650,17 +5965,19 @@ export interface components {
             name: string;
             /**
              * Format: int32
-             * @description Reservations try locations with a lower number first. Without it, a new location gets 0, and an existing one keeps its priority.
+             * @description Reservations try locations with a lower number first. Without it, a new location gets 0, and
+             *     an existing one keeps its priority.
              */
             priority?: number | null;
             /**
-             * @description `false` for a location that holds damaged, quarantined or incoming units. It can change only while the location is empty. Without
-             *     it, a new location is sellable, and an existing one stays as it is.
+             * @description `false` for a location that holds damaged, quarantined or incoming units. It can change only
+             *     while the location is empty. Without it, a new location is sellable, and an existing one
+             *     stays as it is.
              */
             sellable?: boolean | null;
             /**
-             * @description Whether shoppers may ask `/v1/availability` about this location. Without it, a new location is not public, and an existing one stays
-             *     as it is.
+             * @description Whether shoppers may ask `/v1/availability` about this location. Without it, a new location
+             *     is not public, and an existing one stays as it is.
              */
             public?: boolean | null;
         };
@@ -5701,7 +6018,10 @@ export interface components {
             /** @description At most 32 locations, in the order in which reservations try them. */
             items: components["schemas"]["Location"][];
         };
-        /** @description A country or a group of customers with its own prices. Callers without `catalog:write` get only `key`, `currency` and `decimals`. */
+        /**
+         * @description A country or a group of customers with its own prices. Callers without `catalog:write` get only
+         *     `key`, `currency` and `decimals`.
+         */
         Market: {
             /**
              * @description Value of the parameter `market`.
@@ -5736,7 +6056,10 @@ export interface components {
              */
             version?: number;
         };
-        /** @description What a variant has of its own in one market. Amounts are in minor units of that market's currency. */
+        /**
+         * @description What a variant has of its own in one market. Amounts are in minor units of that market's
+         *     currency.
+         */
         MarketEntry: {
             /**
              * Format: int64
@@ -5780,8 +6103,8 @@ export interface components {
             /** @description Who can see its prices. A new market is a `draft` by default. */
             status?: components["schemas"]["MarketStatus"];
             /**
-             * @description The value of one unit of the shop's currency in this one: above 0 and at most 10^7, with up to 12 decimal places. Without a rate,
-             *     only variants that have their own price are for sale.
+             * @description The value of one unit of the shop's currency in this one: above 0 and at most 10^7, with up
+             *     to 12 decimal places. Without a rate, only variants that have their own price are for sale.
              * @example 0.94
              */
             rate?: string | null;
@@ -5835,7 +6158,10 @@ export interface components {
             switch?: string | null;
             /** @description Value of the switch. */
             enabled?: boolean | null;
-            /** @description Limited requests: `class:NAME`, `route:METHOD PATH`, `client:ADDRESS`, `keyless:ADDRESS,ADDRESS` or `key:ID`. */
+            /**
+             * @description Limited requests: `class:NAME`, `route:METHOD PATH`, `client:ADDRESS`,
+             *     `keyless:ADDRESS,ADDRESS` or `key:ID`.
+             */
             scope?: string | null;
             /**
              * Format: int32
@@ -5908,7 +6234,10 @@ export interface components {
             reservation_id?: string | null;
             /** @description Human-readable reason. */
             reason?: string | null;
-            /** @description Id of the person or program that caused it, such as `key:ID`. Reserving, amending, confirming and expiry have no author. */
+            /**
+             * @description Id of the person or program that caused it, such as `key:ID`. Reserving, amending,
+             *     confirming and expiry have no author.
+             */
             author_id?: string;
             /** @description The author's name at that time. */
             author_name?: string;
@@ -5919,13 +6248,16 @@ export interface components {
             at: string;
             /**
              * Format: date-time
-             * @description Time at which the units moved, if that was reported. A shipment that is taken back has the time of that shipment.
+             * @description Time at which the units moved, if that was reported. A shipment that is taken back has the
+             *     time of that shipment.
              */
             occurred_at?: string;
             /**
              * Format: int64
-             * @description The reported change minus `on_hand_delta`, if they differ: a count had already seen the units move, or `on_hand` stopped at 0. A
-             *     movement that makes up for such a stop has the opposite of its `on_hand_delta`.
+             * @description The part of the reported change that was not applied, because a count already included it or
+             *     `on_hand` would have gone below 0. Writing off 5 units when 3 are on hand gives an
+             *     `on_hand_delta` of -3, and -2 here. If a later movement removes the missing 2, it has an
+             *     `on_hand_delta` of -2, and 2 here.
              */
             unapplied_delta?: number;
         };
@@ -5938,9 +6270,15 @@ export interface components {
         MovementPage: {
             /** @description Movements, newest first. */
             items: components["schemas"]["Movement"][];
-            /** @description Totals by location of the older movements that `stock.retention_days` has removed; only on the last page. */
+            /**
+             * @description Totals by location of the older movements that `stock.retention_days` has removed; only on
+             *     the last page.
+             */
             opening_balances?: components["schemas"]["OpeningBalance"][];
-            /** @description The SKUs that the variant had before it was renamed or restored, the latest first; only on the last page. */
+            /**
+             * @description The SKUs that the variant had before it was renamed or restored, the latest first; only on
+             *     the last page.
+             */
             former_skus?: components["schemas"]["FormerSku"][];
             /** @description Value of `cursor` for the next page; `null` on the last page. */
             next_cursor?: string | null;
@@ -5964,7 +6302,10 @@ export interface components {
             options: {
                 [key: string]: string;
             };
-            /** @description With the parameter `locale`: the tag of the best locale that the shop has for it, or `und` if all texts are originals. */
+            /**
+             * @description With the parameter `locale`: the tag of the best locale that the shop has for it, or `und`
+             *     if all texts are originals.
+             */
             locale?: string;
             /** @description With the parameter `locale`: translations of `options`, by their names. */
             labels?: {
@@ -5972,23 +6313,30 @@ export interface components {
             };
             price: components["schemas"]["Price"];
             /**
-             * @description With `details=true`: the lowest price of the 30 days before the sale began. It is missing unless the variant has been public
-             *     since the start of those days.
+             * @description With `details=true`: the lowest price of the 30 days before the sale began. It is missing
+             *     unless the variant has been public since the start of those days.
              */
             lowest_prior_price?: components["schemas"]["Money"];
-            /** @description With `details=true`, in place of `lowest_prior_price` for a variant that is new or was hidden for a week or more. */
+            /**
+             * @description With `details=true`, in place of `lowest_prior_price` for a variant that is new or was
+             *     hidden for a week or more.
+             */
             partial_prior_price?: components["schemas"]["PartialPriorPrice"];
             availability: components["schemas"]["Availability"];
             /**
              * Format: date-time
-             * @description When the variant should be in stock again; only while it is on backorder, and the merchant's date has not passed.
+             * @description When the variant should be in stock again; only while it is on backorder, and the merchant's
+             *     date has not passed.
              */
             restock_expected_at?: string;
             /** @description With `quantity`: whether a new cart could reserve that many now, including backorders. */
             can_order?: boolean;
             /** @description The contents of a bundle, without the variants that the caller cannot read. */
             components?: components["schemas"]["Line"][];
-            /** @description With `details=true`: the first ready image that shows the variant, or else the first one of its product. */
+            /**
+             * @description With `details=true`: the first ready image that shows the variant, or else the first one of
+             *     its product.
+             */
             image?: components["schemas"]["Image"];
         };
         /** @description Prices and availability of variants. */
@@ -6003,8 +6351,8 @@ export interface components {
             /** @description The account's id there, from the claim `sub`. */
             subject: string;
             /**
-             * @description The account's verified email address when it was last used; `null` if the provider confirmed none, or if it has not been used
-             *     since release 0.3.
+             * @description The account's verified email address when it was last used; `null` if the provider confirmed
+             *     none, or if it has not been used since release 0.3.
              */
             email?: string | null;
         };
@@ -6021,12 +6369,18 @@ export interface components {
             code: string;
             /** @description The query parameter `state`. */
             state: string;
-            /** @description Token of an invitation or a reset link, which links its person to the account. The two must have the same email address. */
+            /**
+             * @description Token of an invitation or a reset link, which links its person to the account. The two must
+             *     have the same email address.
+             */
             token?: string;
         };
         /** @description A sign-in that continues at the identity provider. */
         OidcStart: {
-            /** @description The provider's page. It sends the browser on to `oidc.redirect_uri`, with `code` and `state` in the query. */
+            /**
+             * @description The provider's page. It sends the browser on to `oidc.redirect_uri`, with `code` and `state`
+             *     in the query.
+             */
             url: string;
         };
         /** @description Options of a sign-in at the identity provider. */
@@ -6034,7 +6388,10 @@ export interface components {
             /** @description Whether the provider must ask for the person's credentials even if they are signed in there. */
             reauthenticate: boolean;
         };
-        /** @description The sum of the removed movements of a SKU at one location. */
+        /**
+         * @description The sum of a SKU's deleted movements at one location. The remaining ledger continues from this
+         *     balance.
+         */
         OpeningBalance: {
             /** @description Code of the location; `null` for backordered units. */
             location?: string | null;
@@ -6083,8 +6440,8 @@ export interface components {
         /** @description Recent activity and dependencies of one server. */
         Overview: {
             /**
-             * @description The last five minutes in steps of four seconds, oldest first. With `incident.forward_to`, the receiving server has the
-             *     activity of all servers, and the others have no points.
+             * @description The last five minutes in steps of four seconds, oldest first. With `incident.forward_to`,
+             *     the receiving server has the activity of all servers, and the others have no points.
              */
             points: components["schemas"]["Activity"][];
             /** @description Services that this server uses, by name. */
@@ -6097,7 +6454,10 @@ export interface components {
             /** @description With `details=true` and the scope `stock:read`: the sellable locations that have units. */
             locations?: components["schemas"]["VariantStock"][];
         };
-        /** @description The lowest price at which a variant could be bought before its sale, if it was public for only a part of those 30 days. */
+        /**
+         * @description The lowest price at which a variant could be bought before its sale, if it was public for only a
+         *     part of those 30 days.
+         */
         PartialPriorPrice: components["schemas"]["Money"] & {
             /**
              * Format: date-time
@@ -6145,17 +6505,26 @@ export interface components {
             /** @description Email address, in lower case. */
             email: string;
             role: components["schemas"]["PersonRole"];
-            /** @description Whether the person has a password; `false` until they set one with their invitation or reset link, and after their removal. */
+            /**
+             * @description Whether the person has a password; `false` until they set one with their invitation or reset
+             *     link, and after their removal.
+             */
             has_password: boolean;
             oidc_account?: components["schemas"]["OidcAccount"] | null;
-            /** @description The provider's group that granted the role at the person's last successful sign-in; `null` for an invited person. */
+            /**
+             * @description The provider's group that granted the role at the person's last successful sign-in; `null`
+             *     for an invited person.
+             */
             group?: string | null;
             /**
              * Format: date-time
              * @description Time of the invitation.
              */
             created_at: string;
-            /** @description Sender of the invitation, as `person:ID` or `key:ID`; `null` for the command line and for a group. */
+            /**
+             * @description Sender of the invitation, as `person:ID` or `key:ID`; `null` for the command line and for a
+             *     group.
+             */
             created_by?: string | null;
             /**
              * Format: date-time
@@ -6165,7 +6534,10 @@ export interface components {
         };
         /** @description Something that a person has set up. */
         PersonCreation: {
-            /** @description `schedule`, `webhook`, or `person` for someone who got an invitation, a role or a reset link from them. */
+            /**
+             * @description `schedule`, `webhook`, or `person` for someone who got an invitation, a role or a reset link
+             *     from them.
+             */
             kind: string;
             /**
              * Format: uuid
@@ -6177,9 +6549,15 @@ export interface components {
         };
         /** @description A person and what they have set up. */
         PersonDetails: components["schemas"]["Person"] & {
-            /** @description Valid API keys that the person created, directly or through other keys. At most 1,000 are listed. */
+            /**
+             * @description Valid API keys that the person created, directly or through other keys. At most 1,000 are
+             *     listed.
+             */
             valid_keys: components["schemas"]["Key"][];
-            /** @description The people, schedules and webhooks that the person set up, either directly or with their API keys, even revoked ones. */
+            /**
+             * @description The people, schedules and webhooks that the person set up, either directly or with their API
+             *     keys, even revoked ones.
+             */
             creations: components["schemas"]["PersonCreation"][];
         };
         /** @description A person to invite. */
@@ -6213,8 +6591,9 @@ export interface components {
             role?: components["schemas"]["PersonRole"];
         };
         /**
-         * @description A person's role. An `owner` has all scopes. A `manager` has `catalog:write` and `stock:write`, an `editor` has `catalog:write` and
-         *     `stock:read`, `warehouse` has `catalog:read` and `stock:write`, and a `viewer` has `catalog:read` and `stock:read`.
+         * @description A person's role. An `owner` has all scopes. A `manager` has `catalog:write` and `stock:write`,
+         *     an `editor` has `catalog:write` and `stock:read`, `warehouse` has `catalog:read` and
+         *     `stock:write`, and a `viewer` has `catalog:read` and `stock:read`.
          * @enum {string}
          */
         PersonRole: "owner" | "manager" | "editor" | "warehouse" | "viewer";
@@ -6256,7 +6635,8 @@ export interface components {
             max_attempts?: number | null;
             /**
              * Format: int32
-             * @description Maximum number of consecutive leases that may expire while the worker holds no other lease. One more makes the job a dead letter.
+             * @description Maximum number of consecutive leases that may expire while the worker holds no other lease.
+             *     One more makes the job a dead letter.
              */
             max_lost_leases?: number | null;
             /**
@@ -6275,14 +6655,6 @@ export interface components {
              */
             backoff_cap_ms?: number | null;
             jitter?: components["schemas"]["Jitter"] | null;
-        };
-        /** @description Current stock that differs from a count's expected quantity. */
-        PresentStock: {
-            /**
-             * Format: int64
-             * @description Units on hand.
-             */
-            on_hand: number;
         };
         /** @description A changed field. If several variants have it, the values are those of the first. */
         PreviewedField: components["schemas"]["FieldDiff"] & {
@@ -6329,7 +6701,8 @@ export interface components {
              */
             amount: number;
             /**
-             * @description The same amount as a decimal number. Use it for display, because `Intl` and ISO 4217 disagree about some minor units.
+             * @description The same amount as a decimal number. Use it for display, because `Intl` and ISO 4217
+             *     disagree about some minor units.
              * @example 39.99
              */
             decimal: string;
@@ -6338,7 +6711,10 @@ export interface components {
              * @example EUR
              */
             currency: string;
-            /** @description The regular price, while a sale is in effect. In the EU, cross out the variant's `lowest_prior_price` instead. */
+            /**
+             * @description The regular price, while a sale is in effect. In the EU, cross out the variant's
+             *     `lowest_prior_price` instead.
+             */
             compare_at?: components["schemas"]["Money"];
         };
         /** @description A change of the price that shoppers pay. */
@@ -6351,9 +6727,15 @@ export interface components {
         };
         /** @description A page of a variant's price history. */
         PriceHistory: {
-            /** @description Up to 300 changes, newest first. The oldest one is the price with which the variant was created. */
+            /**
+             * @description Up to 300 changes, newest first. The oldest one is the price with which the variant was
+             *     created.
+             */
             items: components["schemas"]["PriceChange"][];
-            /** @description `cursor` for the next page; `null` on the last page. Even an empty page can have a successor. */
+            /**
+             * @description `cursor` for the next page; `null` on the last page. Even an empty page can have a
+             *     successor.
+             */
             next_cursor?: string | null;
         };
         /** @description Lowest and highest price. */
@@ -6396,7 +6778,8 @@ export interface components {
             /** @description Explanation of this occurrence. */
             detail?: string | null;
             /**
-             * @description Request id, as in `X-Request-Id`. It is missing from a problem that describes a single item in a response.
+             * @description Request id, as in `X-Request-Id`. It is missing from a problem that describes a single item
+             *     in a response.
              * @example 0193a1f0-6a5c-7c3e-8f00-5b1d6b0f9a11
              */
             instance?: string | null;
@@ -6408,13 +6791,19 @@ export interface components {
             /** @description Variants by position, at most 2,048. */
             variants: components["schemas"]["Variant"][];
         };
-        /** @description A variant that an import would create or change. The changes of a product's own fields are listed once, with one of its variants. */
+        /**
+         * @description A variant that an import would create or change. The changes of a product's own fields are
+         *     listed once, with one of its variants.
+         */
         ProductChange: {
             /** @description SKU after the import. */
             sku: string;
             /** @description Name of its product after the import. */
             name: string;
-            /** @description Whether the variant would be created. Only its categories, prices and status are listed then. */
+            /**
+             * @description Whether the variant would be created. Only its categories, prices and status are listed
+             *     then.
+             */
             is_new: boolean;
             /** @description The fields that would change. */
             fields: components["schemas"]["FieldChange"][];
@@ -6429,7 +6818,10 @@ export interface components {
             seo_title?: string | null;
             /** @description Summary for search engines. */
             seo_description?: string | null;
-            /** @description Translated texts by the tag of their locale. Only callers with `catalog:write` get them, with `details=true` or in an export. */
+            /**
+             * @description Translated texts by the tag of their locale. Only callers with `catalog:write` get them,
+             *     with `details=true` or in an export.
+             */
             translations?: {
                 [key: string]: components["schemas"]["Translation"];
             };
@@ -6444,16 +6836,21 @@ export interface components {
              */
             name: string;
             /**
-             * @description Unique name for URLs: up to 200 letters and digits of any script, `-`, `_`, `.` and `~`. It cannot be a UUID. If it is missing or
-             *     empty, it is derived from the name. Earlier slugs keep working until another product takes them.
+             * @description Unique name for URLs: up to 200 letters and digits of any script, `-`, `_`, `.` and `~`. It
+             *     cannot be a UUID. If it is missing or empty, it is derived from the name. Earlier slugs keep
+             *     working until another product takes them.
              * @example two-person-tent
              */
             slug?: string;
-            /** @description Description as plain text: at most 50,000 characters. If it is empty, it is derived from `description_html`. */
+            /**
+             * @description Description as plain text: at most 50,000 characters. If it is empty, it is derived from
+             *     `description_html`.
+             */
             description?: string;
             /**
-             * @description Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. Changing
-             *     only `description` removes it, and changing only this field replaces `description`.
+             * @description Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames
+             *     and forms are removed. Changing only `description` removes it, and changing only this field
+             *     replaces `description`.
              * @example <p>Pitched in <b>five</b> minutes.</p>
              */
             description_html?: string | null;
@@ -6464,37 +6861,54 @@ export interface components {
             /** @description Status; the default is `draft`. */
             status?: components["schemas"]["ProductStatus"];
             /**
-             * @description Keys of at most 32 categories, each with 1 to 200 characters. The first one is the main category. A missing category is created,
-             *     and `Men/Tops` also creates its parent `Men`.
+             * @description Keys of at most 32 categories, each with 1 to 200 characters. The first one is the main
+             *     category. A missing category is created, and `Men/Tops` also creates its parent `Men`.
              * @example [
              *       "camping"
              *     ]
              */
             categories?: string[] | null;
-            /** @description The order of at most 8 options and of their values. Names and values that no variant has are dropped, and missing ones are added. */
+            /**
+             * @description The order of at most 8 options and of their values. Names and values that no variant has are
+             *     dropped, and missing ones are added.
+             */
             options?: components["schemas"]["ProductOption"][] | null;
-            /** @description At most 64 further properties. Names have 1 to 64 characters and no `:`. Values are strings, numbers, booleans or lists. */
+            /**
+             * @description At most 64 further properties. Names have 1 to 64 characters and no `:`. Values are strings,
+             *     numbers, booleans or lists.
+             */
             attributes?: components["schemas"]["Attributes"];
-            /** @description Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`. They cannot be searched. */
+            /**
+             * @description Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`.
+             *     They cannot be searched.
+             */
             private_attributes?: components["schemas"]["Attributes"];
             /**
-             * @description ISO 4217 code of the currency of the amounts. It sets the shop's currency if there is none yet, and must otherwise equal it.
+             * @description ISO 4217 code of the currency of the amounts. It sets the shop's currency if there is none
+             *     yet, and must otherwise equal it.
              * @example EUR
              */
             currency?: string | null;
-            /** @description The variants. Leave it out to state the fields of a single variant, such as `sku` and `regular_price`, at the top level. */
+            /**
+             * @description The variants. Leave it out to state the fields of a single variant, such as `sku` and
+             *     `regular_price`, at the top level.
+             */
             variants?: components["schemas"]["VariantInput"][] | null;
             /** @description Translated texts by the tag of their locale; `null` removes a locale's texts. The other locales stay, even in a `PUT`. */
             translations?: {
                 [key: string]: null | components["schemas"]["TranslationPatch"];
             } | null;
             /**
-             * @description Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
-             *     Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+             * @description Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces
+             *     at the ends. It is normalized to Unicode NFC. If it changes, the stock and the unshipped
+             *     orders move along, unless carts hold units.
              * @example TENT-0042
              */
             sku?: string;
-            /** @description Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant. */
+            /**
+             * @description Whether it is for sale while its product is active; the default is `true`. Shoppers do not
+             *     see a disabled variant.
+             */
             enabled?: boolean;
             /**
              * Format: int64
@@ -6504,13 +6918,14 @@ export interface components {
             regular_price?: number;
             sale?: components["schemas"]["Sale"] | null;
             /**
-             * @description Its own prices, and whether it is for sale, by the key of a market. A write changes only the markets that it names, and `null`
-             *     removes an entry.
+             * @description Its own prices, and whether it is for sale, by the key of a market. A write changes only the
+             *     markets that it names, and `null` removes an entry.
              */
             markets?: components["schemas"]["ProductInputMarkets"];
             /**
              * Format: int64
-             * @description The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+             * @description The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write`
+             *     can see it.
              * @example 2150
              */
             cost?: number | null;
@@ -6525,11 +6940,15 @@ export interface components {
              * @example 2350
              */
             weight_grams?: number | null;
-            /** @description Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units. */
+            /**
+             * @description Whether stock is tracked; the default is `true`. If not, the variant is always available,
+             *     and reservations move no units.
+             */
             track_stock?: boolean;
             /**
-             * @description At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
-             *     ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
+             * @description At most 16 other variants that make up one unit of this one. Such a bundle has no stock of
+             *     its own, and its `track_stock` is ignored. A component can be disabled or belong to a draft,
+             *     but it cannot be a bundle.
              */
             components?: components["schemas"]["Component"][] | null;
             stock?: components["schemas"]["VariantCount"];
@@ -6569,8 +6988,8 @@ export interface components {
             /** @description `cursor` for the next page; `null` on the last page. */
             next_cursor?: string | null;
             /**
-             * @description Each `category`, `id`, `sku` and `slug` of the request that no product has, whatever the other filters. Only products with a
-             *     requested status that the caller may see count.
+             * @description Each `category`, `id`, `sku` and `slug` of the request that no product has, whatever the
+             *     other filters. Only products with a requested status that the caller may see count.
              */
             unmatched_filters: components["schemas"]["UnmatchedFilter"][];
         };
@@ -6608,16 +7027,21 @@ export interface components {
              */
             name?: string;
             /**
-             * @description Unique name for URLs: up to 200 letters and digits of any script, `-`, `_`, `.` and `~`. It cannot be a UUID. If it is missing or
-             *     empty, it is derived from the name. Earlier slugs keep working until another product takes them.
+             * @description Unique name for URLs: up to 200 letters and digits of any script, `-`, `_`, `.` and `~`. It
+             *     cannot be a UUID. If it is missing or empty, it is derived from the name. Earlier slugs keep
+             *     working until another product takes them.
              * @example two-person-tent
              */
             slug?: string;
-            /** @description Description as plain text: at most 50,000 characters. If it is empty, it is derived from `description_html`. */
+            /**
+             * @description Description as plain text: at most 50,000 characters. If it is empty, it is derived from
+             *     `description_html`.
+             */
             description?: string;
             /**
-             * @description Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames and forms are removed. Changing
-             *     only `description` removes it, and changing only this field replaces `description`.
+             * @description Formatted description: at most 100,000 characters and 10,000 tags. Scripts, styles, frames
+             *     and forms are removed. Changing only `description` removes it, and changing only this field
+             *     replaces `description`.
              * @example <p>Pitched in <b>five</b> minutes.</p>
              */
             description_html?: string | null;
@@ -6628,14 +7052,17 @@ export interface components {
             /** @description Status; the default is `draft`. */
             status?: components["schemas"]["ProductStatus"];
             /**
-             * @description Keys of at most 32 categories, each with 1 to 200 characters. The first one is the main category. A missing category is created,
-             *     and `Men/Tops` also creates its parent `Men`.
+             * @description Keys of at most 32 categories, each with 1 to 200 characters. The first one is the main
+             *     category. A missing category is created, and `Men/Tops` also creates its parent `Men`.
              * @example [
              *       "camping"
              *     ]
              */
             categories?: string[] | null;
-            /** @description The order of at most 8 options and of their values. Names and values that no variant has are dropped, and missing ones are added. */
+            /**
+             * @description The order of at most 8 options and of their values. Names and values that no variant has are
+             *     dropped, and missing ones are added.
+             */
             options?: components["schemas"]["ProductOption"][] | null;
             /** @description Attributes to set; `null` removes one. */
             attributes?: {
@@ -6651,8 +7078,8 @@ export interface components {
              */
             currency?: string | null;
             /**
-             * @description Variants to change, each found by its `id` or else by its `sku`, and variants to add. If the product has only one, its fields can
-             *     stand at the top level instead.
+             * @description Variants to change, each found by its `id` or else by its `sku`, and variants to add. If the
+             *     product has only one, its fields can stand at the top level instead.
              */
             variants?: components["schemas"]["VariantPatch"][] | null;
             /** @description Ids of variants to delete. Their stock is written off. At least one variant must remain. */
@@ -6662,12 +7089,16 @@ export interface components {
                 [key: string]: null | components["schemas"]["TranslationPatch"];
             } | null;
             /**
-             * @description Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
-             *     Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+             * @description Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces
+             *     at the ends. It is normalized to Unicode NFC. If it changes, the stock and the unshipped
+             *     orders move along, unless carts hold units.
              * @example TENT-0042
              */
             sku?: string;
-            /** @description Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant. */
+            /**
+             * @description Whether it is for sale while its product is active; the default is `true`. Shoppers do not
+             *     see a disabled variant.
+             */
             enabled?: boolean;
             /**
              * Format: int64
@@ -6680,7 +7111,8 @@ export interface components {
             markets?: components["schemas"]["ProductPatchMarkets"];
             /**
              * Format: int64
-             * @description The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+             * @description The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write`
+             *     can see it.
              * @example 2150
              */
             cost?: number | null;
@@ -6695,11 +7127,15 @@ export interface components {
              * @example 2350
              */
             weight_grams?: number | null;
-            /** @description Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units. */
+            /**
+             * @description Whether stock is tracked; the default is `true`. If not, the variant is always available,
+             *     and reservations move no units.
+             */
             track_stock?: boolean;
             /**
-             * @description At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
-             *     ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
+             * @description At most 16 other variants that make up one unit of this one. Such a bundle has no stock of
+             *     its own, and its `track_stock` is ignored. A component can be disabled or belong to a draft,
+             *     but it cannot be a bundle.
              */
             components?: components["schemas"]["Component"][] | null;
             stock?: components["schemas"]["VariantCount"];
@@ -6728,11 +7164,14 @@ export interface components {
             name: string;
             /** @description Status; only active products are public. */
             status: components["schemas"]["ProductStatus"];
-            /** @description Key of the requested market, whose currency all amounts are in. Writes reject this field, because such a view must not be saved. */
+            /**
+             * @description Key of the requested market, whose currency all amounts are in. Writes reject this field,
+             *     because such a view must not be saved.
+             */
             market?: string;
             /**
-             * @description With the parameter `locale`: the tag of the best locale that the shop has for it, or `und` if all texts are originals. Writes
-             *     reject this field.
+             * @description With the parameter `locale`: the tag of the best locale that the shop has for it, or `und`
+             *     if all texts are originals. Writes reject this field.
              */
             locale?: string;
             /** @description Keys of its categories. The first one is the main category. */
@@ -6742,8 +7181,8 @@ export interface components {
             /** @description Further properties by name. */
             attributes: components["schemas"]["Attributes"];
             /**
-             * @description With the parameter `locale`: translations of the options and attributes in this response, by their names. Show the original of
-             *     anything that is missing here.
+             * @description With the parameter `locale`: translations of the options and attributes in this response, by
+             *     their names. Show the original of anything that is missing here.
              */
             labels?: {
                 [key: string]: components["schemas"]["LabelGroup"];
@@ -6752,8 +7191,9 @@ export interface components {
             private_attributes?: components["schemas"]["Attributes"];
             /**
              * Format: int64
-             * @description Version: 1 for a new product. It rises with every change of the product, its variants or its images, and when a sale starts or
-             *     ends. Of the changes of its stock, only a quantity that is saved with the product counts.
+             * @description Version: 1 for a new product. It rises with every change of the product, its variants or its
+             *     images, and when a sale starts or ends. Of the changes of its stock, only a quantity that is
+             *     saved with the product counts.
              */
             version: number;
             /**
@@ -6840,22 +7280,25 @@ export interface components {
             parked: number;
             /**
              * Format: int64
-             * @description Number of jobs that are due but wait for a place of their concurrency key, counted up to 10,000. They are not part of `backlog`.
+             * @description Number of jobs that are due but wait for a slot of their concurrency key, counted up to
+             *     10,000. They are not part of `backlog`.
              */
             blocked: number;
             /**
              * Format: double
-             * @description Time since the oldest of them became due. It also grows while a long line is moving.
+             * @description Time since the oldest of them became due. It also grows while a long wait list is moving.
              */
             oldest_blocked_age_seconds: number;
             /**
              * Format: double
-             * @description Longest time for which one job has kept its place while another waited for it. It stays short while a long line is moving.
+             * @description Longest time for which one job has kept its slot while another waited for it. It stays short
+             *     while a long wait list is moving.
              */
             blocking_seconds: number;
             /**
              * Format: int32
-             * @description Number of completed jobs that `wait_seconds` and `run_seconds` are calculated from, at most 1,000.
+             * @description Number of completed jobs that `wait_seconds` and `run_seconds` are calculated from, at most
+             *     1,000.
              */
             samples: number;
             wait_seconds?: components["schemas"]["Quantiles"] | null;
@@ -6875,12 +7318,16 @@ export interface components {
             in_flight: number;
             /**
              * Format: double
-             * @description Number of workers that the load requires, with the given `drain_seconds` and `slots`. It is not rounded. It is 0 if no job
-             *     has arrived, waited or run for 30 seconds. Parked jobs count as one running job. Blocked jobs count as far as their
-             *     concurrency keys let them run, and a queue with a rate needs no more workers than the rate keeps busy.
+             * @description Number of workers that the load requires, with the given `drain_seconds` and `slots`. It is
+             *     not rounded. It is 0 if no job has arrived, waited or run for 30 seconds. Parked jobs count
+             *     as one running job. Blocked jobs count as far as their concurrency keys let them run, and a
+             *     queue with a rate needs no more workers than the rate keeps busy.
              */
             workers_wanted: number;
-            /** @description Queues with waiting, blocked, running, parked, dead or recently completed jobs, one item for each queue and priority. */
+            /**
+             * @description Queues with waiting, blocked, running, parked, dead or recently completed jobs, one item for
+             *     each queue and priority.
+             */
             items: components["schemas"]["Queue"][];
             /** @description Queues that have a rate, with or without jobs. */
             rates: components["schemas"]["RatedQueue"][];
@@ -6895,8 +7342,8 @@ export interface components {
             burst: number;
         };
         /**
-         * @description Calendar of a quota, which allows each bucket key `burst` tokens in each period. It cannot be changed or removed. A response has it
-         *     only if the request had it too, or had `details=true`.
+         * @description Calendar of a quota, which allows each bucket key `burst` tokens in each period. It cannot be
+         *     changed or removed. A response has it only if the request had it too, or had `details=true`.
          */
         Quota: {
             period: components["schemas"]["QuotaPeriod"];
@@ -7016,7 +7463,8 @@ export interface components {
         Reorder: components["schemas"]["ReportedVariant"] & {
             /**
              * Format: int64
-             * @description Units to order: `daily_rate` times the days to cover, rounded up, plus `safety_stock`, minus `available` and `preorder_allotment`.
+             * @description Units to order: `daily_rate` times the days to cover, rounded up, plus `safety_stock`, minus
+             *     `available` and `preorder_allotment`.
              */
             quantity: number;
             /**
@@ -7041,12 +7489,14 @@ export interface components {
             restocked: number;
             /**
              * Format: double
-             * @description An estimate of the further units that bundles would have used up, if their other components had not been sold out.
+             * @description An estimate of the further units that bundles would have used up, if their other components
+             *     had not been sold out.
              */
             missed_in_bundles: number;
             /**
              * Format: double
-             * @description The time in which the variant was not sold out, at least 1. It covers about the last 28 such days, however long ago they were.
+             * @description The time in which the variant was not sold out, at least 1. It covers about the last 28 such
+             *     days, however long ago they were.
              */
             days_on_sale: number;
             /**
@@ -7061,12 +7511,14 @@ export interface components {
             safety_stock: number;
             /**
              * Format: int64
-             * @description The backorder limit of a preorder, which stands for units that are already on their way; otherwise 0.
+             * @description The backorder limit of a preorder, which stands for units that are already on their way;
+             *     otherwise 0.
              */
             preorder_allotment: number;
             /**
              * Format: int64
-             * @description Units at locations that are not sellable. They may be damaged, so `quantity` does not subtract them.
+             * @description Units at locations that are not sellable. They may be damaged, so `quantity` does not
+             *     subtract them.
              */
             unsellable: number;
         };
@@ -7084,8 +7536,8 @@ export interface components {
             time_zone: string;
             /**
              * Format: int64
-             * @description At least this many orders have changes that the report lacks. That takes about a second, or minutes in a large shop after an
-             *     upgrade or a change of the time zone.
+             * @description At least this many orders have changes that the report lacks. That takes about a second, or
+             *     minutes in a large shop after an upgrade or a change of the time zone.
              */
             pending_orders: number;
         };
@@ -7136,7 +7588,10 @@ export interface components {
              * @description Number of all requests in the group.
              */
             total: number;
-            /** @description For a quantity, the median of each matching request's largest value, such as `55 ms`; otherwise `null`. */
+            /**
+             * @description For a quantity, the median of each matching request's largest value, such as `55 ms`;
+             *     otherwise `null`.
+             */
             median?: string | null;
         };
         /** @description A reservation of units. */
@@ -7155,20 +7610,30 @@ export interface components {
             version: number;
             /**
              * Format: int64
-             * @description The last version in which it was held, once that is over. A confirmation accepts the `ETag` of this version even after the expiry.
+             * @description The last version in which it was held, or `None` while it still is. A confirmation accepts
+             *     this version's `ETag` even after the cart has expired.
              */
             held_version?: number | null;
-            /** @description Whether it stands for the unshipped orders of another shop system. Only an import creates such a reservation. */
+            /** @description Whether it represents unshipped orders that were imported from another shop system. */
             imported: boolean;
             /** @description The caller's name for the reservation, such as the id of a cart or an order. */
             reference?: string | null;
-            /** @description The locations from which units may be reserved, in order. Without a list, all locations are tried by priority. */
+            /**
+             * @description The locations from which units may be reserved, in order. Without a list, all locations are
+             *     tried by priority.
+             */
             locations?: string[];
             /** @description The lines, sorted by SKU. */
             lines: components["schemas"]["HeldLine"][];
-            /** @description The lines that the confirmation has named, if any. They identify a repeat even after the order was reduced or a SKU has changed. */
+            /**
+             * @description The lines given in the confirmation, if any. They are used to recognize a repeated
+             *     confirmation, even after the order was reduced or a SKU has changed.
+             */
             confirmed_lines?: components["schemas"]["Line"][];
-            /** @description The totals of each line that was confirmed, even if it has been removed since. Carts have none. */
+            /**
+             * @description The totals of each line that was confirmed, even if it has been removed since. Carts have
+             *     none.
+             */
             totals?: components["schemas"]["LineTotals"][];
             /**
              * Format: date-time
@@ -7187,7 +7652,8 @@ export interface components {
             confirmed_at?: string | null;
             /**
              * Format: date-time
-             * @description Time of the last change of a fulfilled, released or expired reservation. The retention period starts then.
+             * @description Time of the last change of a fulfilled, released or expired reservation. The retention
+             *     period starts then.
              */
             settled_at?: string | null;
         };
@@ -7196,8 +7662,9 @@ export interface components {
             /** @description The units, with at most one line for each SKU. */
             lines: components["schemas"]["Line"][];
             /**
-             * @description Codes of the locations from which units may be reserved, in order; by default all of them by priority. A location that has the
-             *     whole cart is preferred. A reservation with this list cannot backorder.
+             * @description Codes of the locations from which units may be reserved, in order; by default all of them by
+             *     priority. A location that has the whole cart is preferred. A reservation with this list
+             *     cannot backorder.
              */
             locations?: string[] | null;
             /**
@@ -7207,11 +7674,15 @@ export interface components {
              */
             ttl_seconds?: number | null;
             /**
-             * @description A name by which the reservation can be found, such as the id of a cart or an order. It need not be unique.
+             * @description A name by which the reservation can be found, such as the id of a cart or an order. It need
+             *     not be unique.
              * @example cart-7
              */
             reference?: string | null;
-            /** @description Whether the cart may take the safety stock. Set it for a sale that has already happened, such as at a till or on a marketplace. */
+            /**
+             * @description Whether the cart may take the safety stock. Set it for a sale that has already happened,
+             *     such as at a till or on a marketplace.
+             */
             use_safety_stock?: boolean;
         };
         /** @description A change of a SKU's units that a reservation has caused. */
@@ -7224,19 +7695,22 @@ export interface components {
             location?: string | null;
             /**
              * Format: int64
-             * @description The number of units. It is negative if a shipment was taken back, or if units were `amended` or `reallocated` away.
+             * @description The number of units. It is negative if a shipment was reversed, or if an `amended` or
+             *     `reallocated` movement removed units from this location.
              */
             quantity: number;
             /** @description Name of its author; `null` for reserving, amending, confirming and expiry. */
             author_name?: string | null;
             /**
              * Format: date-time
-             * @description Time of the movement, by the database's clock. The movements of one request have the same time.
+             * @description Time of the movement, by the database's clock. The movements of one request have the same
+             *     time.
              */
             at: string;
             /**
              * Format: date-time
-             * @description Time at which the units moved, if that was reported. A shipment that is taken back has the time of that shipment.
+             * @description Time at which the units moved, if that was reported. A shipment that is taken back has the
+             *     time of that shipment.
              */
             occurred_at?: string | null;
         };
@@ -7244,20 +7718,24 @@ export interface components {
         ReservationMovements: {
             /** @description The movements, oldest first. */
             items: components["schemas"]["ReservationMovement"][];
-            /** @description `false` if the search has reached its bounds, so that movements may be missing. */
+            /** @description `false` if the search stopped at its size limit, so that some movements may be missing. */
             complete: boolean;
         };
         /** @description Page of reservations. */
         ReservationPage: {
             /**
-             * @description Reservations, newest first. With `state=confirmed`, the oldest order comes first, and with `state=held` the latest expiry, unless
-             *     `sku` has tracked stock of its own. With `short=true`, the newest orders come first, and carts last. With `reference` or `q`, the
+             * @description Reservations, newest first. With `state=confirmed`, the oldest order comes first, and with
+             *     `state=held` the latest expiry, unless `sku` has tracked stock of its own. With
+             *     `short=true`, the newest orders come first, and carts last. With `reference` or `q`, the
              *     newest always come first.
              */
             items: components["schemas"]["Reservation"][];
             /** @description Value of `cursor` for the next page with the same filters; `null` on the last page. */
             next_cursor?: string | null;
-            /** @description The filter `location`, if no location has that code. The page is then empty. Otherwise this field is omitted. */
+            /**
+             * @description The filter `location`, if no location has that code. The page is then empty. Otherwise this
+             *     field is omitted.
+             */
             unmatched_filters?: components["schemas"]["UnmatchedFilter"][];
         };
         /** @description Changes of a reservation. Missing fields keep their values. */
@@ -7265,17 +7743,22 @@ export interface components {
             /** @description All lines that the reservation will have. A confirmed one can only lose unshipped units. */
             lines?: components["schemas"]["ReservationPatchLines"];
             /**
-             * @description Codes of the locations that the reservation may use, in order. Its unshipped units elsewhere, and its backorders, move there. With
-             *     `null`, it may use all locations, and no unit moves. A cart's backorders get only units that no confirmed backorder needs.
+             * @description Codes of the locations that the reservation may use, in order. Its unshipped units
+             *     elsewhere, and its backorders, move there. With `null`, it may use all locations, and no
+             *     unit moves. A cart's backorders get only units that no confirmed backorder needs.
              */
             locations?: string[] | null;
             /**
              * Format: int64
-             * @description New lifetime of a held reservation, starting now. A reservation expires no later than 7 days after it was created.
+             * @description New lifetime of a held reservation, starting now. A reservation expires no later than 7 days
+             *     after it was created.
              * @example 900
              */
             ttl_seconds?: number | null;
-            /** @description Whether the units that this request adds may come from the safety stock. The reservation does not remember it. */
+            /**
+             * @description Whether the units that this request adds may come from the safety stock. The reservation
+             *     does not remember it.
+             */
             use_safety_stock?: boolean;
         };
         ReservationPatchLines: components["schemas"]["Line"][];
@@ -7327,8 +7810,9 @@ export interface components {
             restock?: boolean | null;
             /**
              * Format: date-time
-             * @description Time at which the units came back; by default now. It must not be in the future. A location that was counted at or after this
-             *     time keeps its `on_hand`, because the count has already seen the change.
+             * @description Time at which the units came back; by default now. It must not be in the future. A location
+             *     that was counted at or after this time keeps its `on_hand`, because the count has already
+             *     seen the change.
              */
             occurred_at?: string | null;
         };
@@ -7336,13 +7820,15 @@ export interface components {
         RotationInput: {
             /**
              * Format: int32
-             * @description Time for which requests are also signed with the earlier secrets; default one day. Use 0 after a leak.
+             * @description Time for which requests are also signed with the earlier secrets; default one day. Use 0
+             *     after a leak.
              */
             overlap_seconds?: number | null;
         };
         /**
-         * @description Price endings, such as 26.90 and 27.90. A regular price goes up to the next one and a sale price down, so that "20 % off" never
-         *     shrinks. A price that would move by more than 10 % stays as it is.
+         * @description Price endings, such as 26.90 and 27.90. A regular price goes up to the next one and a sale price
+         *     down, so that "20 % off" never shrinks. A price that would move by more than 10 % stays as it
+         *     is.
          */
         Rounding: {
             /**
@@ -7353,7 +7839,8 @@ export interface components {
             step: number;
             /**
              * Format: int32
-             * @description What remains of a price after the last full step. It must be below `step`, and the default is 0.
+             * @description What remains of a price after the last full step. It must be below `step`, and the default
+             *     is 0.
              * @example 90
              */
             ending?: number;
@@ -7376,7 +7863,8 @@ export interface components {
         Sale: {
             /**
              * Format: int64
-             * @description Price during the sale in minor units, 0 to 10^15. It has no effect unless it is below `regular_price`.
+             * @description Price during the sale in minor units, 0 to 10^15. It has no effect unless it is below
+             *     `regular_price`.
              * @example 3999
              */
             price: number;
@@ -7387,7 +7875,8 @@ export interface components {
             starts_at?: string | null;
             /**
              * Format: date-time
-             * @description The first moment after the sale, before the year 2200; `null` if it lasts until it is removed.
+             * @description The first moment after the sale, before the year 2200; `null` if it lasts until it is
+             *     removed.
              */
             ends_at?: string | null;
         };
@@ -7395,7 +7884,8 @@ export interface components {
         SalePatch: {
             /**
              * Format: int64
-             * @description Price during the sale in minor units, 0 to 10^15. It has no effect unless it is below `regular_price`.
+             * @description Price during the sale in minor units, 0 to 10^15. It has no effect unless it is below
+             *     `regular_price`.
              * @example 3999
              */
             price?: number;
@@ -7406,7 +7896,8 @@ export interface components {
             starts_at?: string | null;
             /**
              * Format: date-time
-             * @description The first moment after the sale, before the year 2200; `null` if it lasts until it is removed.
+             * @description The first moment after the sale, before the year 2200; `null` if it lasts until it is
+             *     removed.
              */
             ends_at?: string | null;
         };
@@ -7459,7 +7950,10 @@ export interface components {
         };
         /** @enum {string} */
         Scope: "catalog:read" | "catalog:write" | "markets:read" | "stock:read" | "stock:write" | "jobs:read" | "jobs:enqueue" | "jobs:work" | "jobs:admin" | "limits:check" | "limits:admin" | "changes:read" | "webhooks:admin" | "metrics:read" | "telemetry:write" | "telemetry:peer" | "ops";
-        /** @description A product in a search. Its `variant` is the best match, and its `price_range` covers the matching variants. */
+        /**
+         * @description A product in a search. Its `variant` is the best match, and its `price_range` covers the
+         *     matching variants.
+         */
         SearchItem: components["schemas"]["ProductItem"] & {
             /** @description Best availability among the matching variants. */
             availability: components["schemas"]["Availability"];
@@ -7468,7 +7962,10 @@ export interface components {
         SearchMiss: {
             /** @description The text, in lower case and with single spaces. */
             q: string;
-            /** @description The words that the latest of these searches left out to find products; empty if it found none. */
+            /**
+             * @description The words that the latest of these searches left out to find products; empty if it found
+             *     none.
+             */
             dropped_words: string[];
             /**
              * Format: int64
@@ -7493,22 +7990,30 @@ export interface components {
             /** @description Number of items on all pages. */
             total: number;
             /**
-             * @description Products that meet the filters but lack one of the words in `q`, or match less well than the items, for example only in their
-             *     description. They fill the first page up to `limit`, best first, and are not counted in `total` or the facets.
+             * @description Products that meet the filters but lack one of the words in `q`, or match less well than the
+             *     items, for example only in their description. They fill the first page up to `limit`, best
+             *     first, and are not counted in `total` or the facets.
              */
             similar: components["schemas"]["SearchItem"][];
             category?: components["schemas"]["SearchedCategory"] | null;
             /**
-             * @description Each `category`, `attribute`, `slug` and `sku` of the request that no active product has, whatever the text and the other filters.
-             *     Also each `attribute_min` and `attribute_max` whose attribute has no numbers, and such conditions in `rule`.
+             * @description Each `category`, `attribute`, `slug` and `sku` of the request that no active product has,
+             *     whatever the text and the other filters. Also each `attribute_min` and `attribute_max` whose
+             *     attribute has no numbers, and such conditions in `rule`.
              */
             unmatched_filters: components["schemas"]["UnmatchedFilter"][];
             /** @description The requested facets. One for an attribute that no match has is empty. */
             facets: components["schemas"]["Facet"][];
             price_range?: components["schemas"]["PriceRange"] | null;
-            /** @description Words of `q` that look like typos, with the words that were used instead. Both are in lower case and without accents. */
+            /**
+             * @description Words of `q` that look like typos, with the words that were used instead. Both are in lower
+             *     case and without accents.
+             */
             corrected_words: components["schemas"]["Correction"][];
-            /** @description Words of `q` that were left out, because no product has all words. Small words such as `for` are optional, and are not listed. */
+            /**
+             * @description Words of `q` that were left out, because no product has all words. Small words such as `for`
+             *     are optional, and are not listed.
+             */
             dropped_words: string[];
             /** @description `cursor` for the next page; `null` on the last page. */
             next_cursor?: string | null;
@@ -7537,8 +8042,8 @@ export interface components {
             /** @description Current password. */
             password: string;
             /**
-             * @description Changes the password, and ends the person's other sessions. It unlinks their account at the identity provider, and their API
-             *     keys can no longer manage people or keys.
+             * @description Changes the password, and ends the person's other sessions. It unlinks their account at the
+             *     identity provider, and their API keys can no longer manage people or keys.
              */
             new_password?: string;
         };
@@ -7556,7 +8061,7 @@ export interface components {
             id: string;
             /** @description Whether it has sent this request. */
             current: boolean;
-            /** @description IP address from which you signed in; `null` if that was on a server of release 0.2. */
+            /** @description IP address from which you signed in, if it is known. */
             address?: string | null;
             /** @description First 256 characters of the `User-Agent` with which you signed in, if it is known. */
             user_agent?: string | null;
@@ -7574,18 +8079,21 @@ export interface components {
         /** @description The shop. */
         Shop: {
             /**
-             * @description ISO 4217 code of the shop's own currency; `null` until it is set here or by the first product.
+             * @description ISO 4217 code of the shop's own currency; `null` until it is set here or by the first
+             *     product.
              * @example EUR
              */
             currency: string | null;
             /**
              * Format: int32
-             * @description Number of decimal places of that currency by ISO 4217, for converting an amount that a user has typed to minor units.
+             * @description Number of decimal places of that currency by ISO 4217, for converting an amount that a user
+             *     has typed to minor units.
              * @example 2
              */
             decimals: number | null;
             /**
-             * @description Address of a product's page in the storefront, with `{slug}` in place of its slug; omitted unless `catalog.product_url` is set.
+             * @description Address of a product's page in the storefront, with `{slug}` in place of its slug; omitted
+             *     unless `catalog.product_url` is set.
              * @example https://shop.example/products/{slug}
              */
             product_url?: string;
@@ -7594,7 +8102,10 @@ export interface components {
         ShopFileColumn: {
             /** @description Its header. */
             header: string;
-            /** @description The field that the header resembles, or `ignore`. It has no effect until you map the column to it. */
+            /**
+             * @description The field that the header resembles, or `ignore`. It has no effect until you map the column
+             *     to it.
+             */
             proposal?: string | null;
         };
         /**
@@ -7625,7 +8136,10 @@ export interface components {
             first_rows: number[];
             /** @description All columns. */
             columns: components["schemas"]["ShopFileColumn"][];
-            /** @description Headers of the metafields that have values and were imported as private attributes. Map them to show them to shoppers. */
+            /**
+             * @description Headers of the metafields that have values and were imported as private attributes. Map them
+             *     to show them to shoppers.
+             */
             private_columns: string[];
             /** @description Values that were changed or dropped, by kind. */
             warnings: components["schemas"]["ShopFileWarning"][];
@@ -7688,8 +8202,9 @@ export interface components {
             /** @description Its name; empty for an unknown product. */
             name: string;
             /**
-             * @description The skipped field. Without one, the whole product or category stays as it is, except that an undo hides a product that it
-             *     cannot delete. `stock` stands for all quantities and stock settings of a SKU.
+             * @description The skipped field. Without one, the whole product or category stays as it is, except that an
+             *     undo hides a product that it cannot delete. `stock` stands for all quantities and stock
+             *     settings of a SKU.
              */
             field?: string;
             /** @description SKU of the variant that has the field. */
@@ -7739,7 +8254,10 @@ export interface components {
             queue: string;
             /** @description Whether the switch `source.NAME` or `sources` is disabled. */
             paused: boolean;
-            /** @description Whether the source takes no messages, because its queue has `max_backlog` due jobs or `max_delayed` delayed ones. */
+            /**
+             * @description Whether the source takes no messages, because its queue has `max_backlog` due jobs or
+             *     `max_delayed` delayed ones.
+             */
             queue_full: boolean;
             /** @description Connection to the broker. */
             connection: components["schemas"]["ConnectionState"];
@@ -7750,8 +8268,8 @@ export interface components {
             backlog?: number | null;
             /**
              * Format: double
-             * @description Estimated age of the oldest message that is not yet a job. Without timestamps in the messages or without a connection, it is
-             *     the time since the backlog was last empty.
+             * @description Estimated age of the oldest message that is not yet a job. Without timestamps in the
+             *     messages or without a connection, it is the time since the backlog was last empty.
              */
             lag_seconds: number;
             last_error?: components["schemas"]["LastError"] | null;
@@ -7764,7 +8282,10 @@ export interface components {
         Stock: {
             /** @description The SKU. */
             sku: string;
-            /** @description The product; only in responses to `GET`. Callers without `catalog:write` get it only if the variant is for sale. */
+            /**
+             * @description The product; only in responses to `GET`. Callers without `catalog:write` get it only if the
+             *     variant is for sale.
+             */
             product?: components["schemas"]["ProductLink"];
             /**
              * Format: uuid
@@ -7788,11 +8309,15 @@ export interface components {
             thumbnail_url?: string | null;
             /** @description Whether a unit can be ordered; only in responses to `GET`. */
             availability?: components["schemas"]["Availability"];
-            /** @description The variant's `track_stock`; only in responses to `GET`. If it is `false`, the variant is available regardless of its units. */
+            /**
+             * @description The variant's `track_stock`; only in responses to `GET`. If it is `false`, the variant is
+             *     available regardless of its units.
+             */
             track_stock?: boolean | null;
             /**
              * Format: int64
-             * @description Units on the shelves of all sellable locations, including those that are promised and not shipped.
+             * @description Units on the shelves of all sellable locations, including those that are promised and not
+             *     shipped.
              */
             on_hand: number;
             /**
@@ -7812,14 +8337,15 @@ export interface components {
             reserved: number;
             /**
              * Format: int64
-             * @description `on_hand` minus `reserved`; negative if more is promised than there is. For a bundle, the number of bundles that can be made from
-             *     the available units of its tracked components.
+             * @description `on_hand` minus `reserved`; negative if more is promised than there is. For a bundle, the
+             *     number of bundles that can be made from the available units of its tracked components.
              */
             available: number;
             /**
              * Format: int64
-             * @description The quantity to offer on another sales channel: the most that a new cart could hold, with backorders and without the safety stock. It
-             *     is 0 if the variant is not for sale, and otherwise `null` if its stock is not tracked. Only in responses to `GET`.
+             * @description The quantity to offer on another sales channel: the most that a new cart could hold, with
+             *     backorders and without the safety stock. It is 0 if the variant is not for sale, and
+             *     otherwise `null` if its stock is not tracked. Only in responses to `GET`.
              */
             offerable?: number | null;
             /**
@@ -7829,7 +8355,8 @@ export interface components {
             backordered: number;
             /**
              * Format: int64
-             * @description Units that are missing: promised at a location beyond its stock, or in total beyond the stock and the backorder limit.
+             * @description Units that are missing: promised at a location beyond its stock, or in total beyond the
+             *     stock and the backorder limit.
              */
             shortage: number;
             /**
@@ -7851,12 +8378,19 @@ export interface components {
             restock_expected_at?: string;
             /**
              * Format: int64
-             * @description Number of available units that new carts cannot take, unless the SKU takes backorders; omitted until the SKU or the shop has one.
+             * @description Number of available units that new carts cannot take, unless the SKU takes backorders;
+             *     omitted until the SKU or the shop has one.
              */
             safety_stock?: number;
-            /** @description Whether `safety_stock` was set for this SKU; omitted while the SKU follows `/v1/stock-settings`. */
+            /**
+             * @description Whether `safety_stock` was set for this SKU; omitted while the SKU follows
+             *     `/v1/stock-settings`.
+             */
             has_own_safety_stock?: boolean;
-            /** @description The locations at which units are on hand or promised: `default` first, then the other sellable ones by code, and then the rest. */
+            /**
+             * @description The locations at which units are on hand or promised: `default` first, then the other
+             *     sellable ones by code, and then the rest.
+             */
             locations: components["schemas"]["LocationLevel"][];
             /** @description The contents of a bundle, which has no units of its own. */
             components?: components["schemas"]["Line"][];
@@ -7867,7 +8401,8 @@ export interface components {
             version: number;
             /**
              * Format: int64
-             * @description Stock is reported as low when this many units or fewer are available. With 0, only sold-out stock is reported.
+             * @description Stock is reported as low when this many units or fewer are available. With 0, only sold-out
+             *     stock is reported.
              */
             low_stock: number;
             /** @description Whether `low_stock` was set for this SKU. Otherwise it follows `/v1/stock-settings`. */
@@ -7891,28 +8426,33 @@ export interface components {
         StockPatch: {
             /**
              * Format: int64
-             * @description Stock is reported as low when this many units or fewer are available. With 0, only sold-out stock is reported. With `null`, the SKU
-             *     follows `/v1/stock-settings` again.
+             * @description Stock is reported as low when this many units or fewer are available. With 0, only sold-out
+             *     stock is reported. With `null`, the SKU follows `/v1/stock-settings` again.
              * @example 5
              */
             low_stock?: number | null;
             /**
              * Format: int64
-             * @description Number of units that may be promised beyond the stock; 0 allows no backorders. So does `null`, but an import may then allow them.
+             * @description Number of units that may be promised beyond the stock; 0 allows no backorders. So does
+             *     `null`, but an import may then allow them.
              * @example 20
              */
             backorder_limit?: number | null;
-            /** @description Whether `backorder_limit` is a one-time allotment, which falls as units arrive. Otherwise each delivery makes room for new backorders. */
+            /**
+             * @description Whether `backorder_limit` is a one-time allotment, which falls as units arrive. Otherwise
+             *     each delivery makes room for new backorders.
+             */
             preorder?: boolean;
             /**
              * Format: date-time
-             * @description When you expect the next delivery. Until then, shoppers see it while the SKU is on backorder. `null` removes it.
+             * @description When you expect the next delivery. Until then, shoppers see it while the SKU is on
+             *     backorder. `null` removes it.
              */
             restock_expected_at?: string | null;
             /**
              * Format: int64
-             * @description Number of available units that new carts cannot take. It does not apply while `backorder_limit` is above 0. With `null`, the SKU
-             *     follows `/v1/stock-settings` again.
+             * @description Number of available units that new carts cannot take. It does not apply while
+             *     `backorder_limit` is above 0. With `null`, the SKU follows `/v1/stock-settings` again.
              * @example 2
              */
             safety_stock?: number | null;
@@ -7927,15 +8467,16 @@ export interface components {
             low_stock: number;
             /**
              * Format: int64
-             * @description The safety stock of SKUs that have none of their own. Responses omit it while it is 0, and a request without it keeps it.
+             * @description The safety stock of SKUs that have none of their own. Responses omit it while it is 0, and a
+             *     request without it keeps it.
              * @example 1
              */
             safety_stock?: number;
             /** @description Whether some SKUs may still have the previous values. It is ignored in requests. */
             applying?: boolean;
             /**
-             * @description Address of an order's page in the shop's own system, with `{reference}` or `{id}` in place of its reservation's; omitted unless
-             *     `stock.order_url` is set. It is ignored in requests.
+             * @description Address of an order's page in the shop's own system, with `{reference}` or `{id}` in place
+             *     of its reservation's; omitted unless `stock.order_url` is set. It is ignored in requests.
              * @example https://shop.example/admin/orders/{reference}
              */
             order_url?: string;
@@ -7972,7 +8513,7 @@ export interface components {
             on_hand: number;
             /**
              * Format: int64
-             * @description The variant's present `cost`, in minor units; `null` if it has none.
+             * @description The variant's current `cost`, in minor units; `null` if it has none.
              */
             cost: number | null;
             /**
@@ -7994,7 +8535,10 @@ export interface components {
         /** @description A webhook that was created or updated. */
         StoredWebhook: {
             webhook: components["schemas"]["Webhook"];
-            /** @description The secret that signs the requests. It is shown only once, so it is `null` if the webhook keeps its secret. */
+            /**
+             * @description The secret that signs the requests. It is shown only once, so it is `null` if the webhook
+             *     keeps its secret.
+             */
             secret?: string | null;
         };
         /** @description A mitigation for the cause. */
@@ -8010,7 +8554,8 @@ export interface components {
             per_second: number;
             /**
              * Format: double
-             * @description Estimated share of the requests that it affects, from 0 to 1, in the class of traffic that it affects most.
+             * @description Estimated share of the requests that it affects, from 0 to 1, in the class of traffic that
+             *     it affects most.
              */
             affected_share: number;
             /** @description Name under which the mitigation is started. */
@@ -8055,8 +8600,8 @@ export interface components {
         /** @description All synonyms of one language. */
         Synonyms: {
             /**
-             * @description Up to 1,000 groups of 2 to 20 words or phrases with the same meaning. A phrase has at most 50 characters. Groups that share a phrase
-             *     can have 20 phrases together.
+             * @description Up to 1,000 groups of 2 to 20 words or phrases with the same meaning. A phrase has at most
+             *     50 characters. Groups that share a phrase can have 20 phrases together.
              * @example [
              *       [
              *         "sofa",
@@ -8133,14 +8678,18 @@ export interface components {
             reason?: string | null;
             /**
              * Format: date-time
-             * @description Time at which the units moved; by default now. It must not be in the future. A location that was counted at or after this
-             *     time keeps its `on_hand`, because the count has already seen the change.
+             * @description Time at which the units moved; by default now. It must not be in the future. A location that
+             *     was counted at or after this time keeps its `on_hand`, because the count has already seen
+             *     the change.
              */
             occurred_at?: string | null;
         };
         /** @description The texts of a product or a category in one locale. */
         Translation: components["schemas"]["Texts"] & {
-            /** @description The texts whose original has changed since they were written or confirmed. Shoppers still get them. */
+            /**
+             * @description The texts whose original has changed since they were written or confirmed. Shoppers still
+             *     get them.
+             */
             outdated: components["schemas"]["TextField"][];
         };
         /** @description The number of texts in each state. */
@@ -8171,7 +8720,10 @@ export interface components {
             field: string;
             /** @description `locale` of the row. */
             locale: string;
-            /** @description The new text. If it equals `current`, it confirms an outdated translation. If it is empty, the row is skipped. */
+            /**
+             * @description The new text. If it equals `current`, it confirms an outdated translation. If it is empty,
+             *     the row is skipped.
+             */
             translation: string;
             /** @description `version` of the row. */
             version: string;
@@ -8180,9 +8732,15 @@ export interface components {
         TranslationPage: {
             /** @description The texts of categories, then those of products, and then labels. */
             items: components["schemas"]["TranslationRow"][];
-            /** @description With `count=true`, the matching texts in this part of the catalog. Add up the counts of all pages. */
+            /**
+             * @description With `count=true`, the matching texts in this part of the catalog. Add up the counts of all
+             *     pages.
+             */
             counts?: components["schemas"]["TranslationCounts"];
-            /** @description Value of `cursor` for the next page; `null` on the last page. Even an empty page can have a successor. */
+            /**
+             * @description Value of `cursor` for the next page; `null` on the last page. Even an empty page can have a
+             *     successor.
+             */
             next_cursor?: string | null;
         };
         /** @description Texts in one locale, with the limits of their originals. `null` removes one. */
@@ -8194,7 +8752,10 @@ export interface components {
             name?: string | null;
             /** @description Description as plain text. Changing only this field removes `description_html`. */
             description?: string | null;
-            /** @description Formatted description of a product, which is sanitized. Changing only this field replaces `description`. */
+            /**
+             * @description Formatted description of a product, which is sanitized. Changing only this field replaces
+             *     `description`.
+             */
             description_html?: string | null;
             /** @description Title for search engines. */
             seo_title?: string | null;
@@ -8202,7 +8763,10 @@ export interface components {
             seo_description?: string | null;
             /** @description Outdated texts that are still right for the current original. */
             confirm?: components["schemas"]["TextField"][] | null;
-            /** @description Ignored, so that you can send a response back. Only an import uses it, for the texts that it adds. */
+            /**
+             * @description Ignored, so that you can send a response back. Only an import uses it, for the texts that it
+             *     adds.
+             */
             outdated?: components["schemas"]["TextField"][] | null;
         };
         /** @description A row that was not saved. */
@@ -8246,14 +8810,20 @@ export interface components {
              * @description The action to undo; `null` if no product or category has changed. Labels have no undo.
              */
             action_id: string | null;
-            /** @description For JSON: the `version` with which you can save each item again; `null` if it was rejected or empty. */
+            /**
+             * @description For JSON: the `version` with which you can save each item again; `null` if it was rejected
+             *     or empty.
+             */
             versions?: (string | null)[];
         };
         /** @description One text with its translation. */
         TranslationRow: {
             /** @description What the text belongs to. */
             type: components["schemas"]["TranslationType"];
-            /** @description A product's id or a category's key. For a label, it is a name such as `Color`, or a name and a value such as `Color:Red`. */
+            /**
+             * @description A product's id or a category's key. For a label, it is a name such as `Color`, or a name and
+             *     a value such as `Color:Red`.
+             */
             id: string;
             /** @description `name`, `description`, `description_html`, `seo_title`, `seo_description` or `label`. */
             field: string;
@@ -8285,14 +8855,20 @@ export interface components {
             /** @description Listed rows, each with a `translation`. */
             items: components["schemas"]["TranslationInput"][];
         };
-        /** @description The undo that has reverted a change. It must be among the shop's latest 1,000, and must not have been undone completely itself. */
+        /**
+         * @description The undo that has reverted a change. It must be among the shop's latest 1,000, and must not have
+         *     been undone completely itself.
+         */
         Undone: {
             /**
              * Format: uuid
              * @description Id of the undo.
              */
             action_id: string;
-            /** @description `false` if it has left out some products, fields or quantities, so that another undo may revert more. */
+            /**
+             * @description `false` if it has left out some products, fields or quantities, so that another undo may
+             *     revert more.
+             */
             completely: boolean;
         };
         /** @description Units that were marked as shipped by mistake. */
@@ -8301,7 +8877,10 @@ export interface components {
             lines?: components["schemas"]["UnfulfillmentInputLines"];
         };
         UnfulfillmentInputLines: components["schemas"]["Line"][];
-        /** @description Unique key. While a job is in scope, a second job with the same queue, kind and key is not enqueued. */
+        /**
+         * @description Unique key. While a job is in scope, a second job with the same queue, kind and key is not
+         *     enqueued.
+         */
         UniqueInput: {
             /**
              * @description Key that is unique among the jobs of this kind in this queue.
@@ -8332,7 +8911,8 @@ export interface components {
         UnsoldVariant: components["schemas"]["ReportedVariant"] & {
             /**
              * Format: int64
-             * @description Units on the shelves of sellable locations; `null` for a bundle, and if the stock is not tracked.
+             * @description Units on the shelves of sellable locations; `null` for a bundle, and if the stock is not
+             *     tracked.
              */
             on_hand: number | null;
             /**
@@ -8343,7 +8923,10 @@ export interface components {
         };
         /** @description Keys that stay valid after a revocation. */
         ValidDescendants: {
-            /** @description Valid keys that the revoked key has created, directly or through other keys. At most 1,000 are listed. */
+            /**
+             * @description Valid keys that the revoked key has created, directly or through other keys. At most 1,000
+             *     are listed.
+             */
             valid_descendants: components["schemas"]["Key"][];
         };
         /** @description One thing that a shopper can buy. */
@@ -8358,11 +8941,14 @@ export interface components {
              * @description Id of its product.
              */
             product_id: string;
-            /** @description Key of the requested market, whose currency all amounts are in. Writes reject this field, because such a view must not be saved. */
+            /**
+             * @description Key of the requested market, whose currency all amounts are in. Writes reject this field,
+             *     because such a view must not be saved.
+             */
             market?: string;
             /**
-             * @description With the parameter `locale`: the tag of the best locale that the shop has for it, or `und` if all texts are originals. Writes
-             *     reject this field.
+             * @description With the parameter `locale`: the tag of the best locale that the shop has for it, or `und`
+             *     if all texts are originals. Writes reject this field.
              */
             locale?: string;
             /** @description Stock keeping unit, unique in the shop. */
@@ -8381,7 +8967,10 @@ export interface components {
              * @description Position among the variants.
              */
             position: number;
-            /** @description Whether it is for sale while its product is active. Only callers with `catalog:write` get disabled variants. */
+            /**
+             * @description Whether it is for sale while its product is active. Only callers with `catalog:write` get
+             *     disabled variants.
+             */
             enabled: boolean;
             /** @description Plain text that adds to the product's description. */
             description?: string;
@@ -8395,13 +8984,14 @@ export interface components {
             /** @description The price that a shopper pays. It follows the start or end of a sale within about a second. */
             price: components["schemas"]["Price"];
             /**
-             * @description During a sale: the lowest price of the 30 days before it began, which can be below `price`. It is missing unless the variant has
-             *     been public since the start of those days. Only product pages, product lists and search results have it.
+             * @description During a sale: the lowest price of the 30 days before it began, which can be below `price`.
+             *     It is missing unless the variant has been public since the start of those days. Only product
+             *     pages, product lists and search results have it.
              */
             lowest_prior_price?: components["schemas"]["Money"];
             /**
-             * @description Its own prices, and whether it is for sale, by the key of a market. Only callers with `catalog:write` get them, with `details=true`
-             *     or in an export.
+             * @description Its own prices, and whether it is for sale, by the key of a market. Only callers with
+             *     `catalog:write` get them, with `details=true` or in an export.
              */
             markets?: {
                 [key: string]: components["schemas"]["MarketEntry"];
@@ -8426,8 +9016,8 @@ export interface components {
             /** @description Whether stock is tracked. If not, the variant is always available. */
             track_stock: boolean;
             /**
-             * @description The contents of a bundle. Only callers with `catalog:write` get them, because a component can be a draft. `GET /v1/availability`
-             *     lists the public ones.
+             * @description The contents of a bundle. Only callers with `catalog:write` get them, because a component
+             *     can be a draft. `GET /v1/availability` lists the public ones.
              */
             components?: components["schemas"]["Component"][];
             /** @description Ids of the product's images that show this variant. */
@@ -8438,7 +9028,8 @@ export interface components {
             private_attributes?: components["schemas"]["Attributes"];
             /**
              * Format: int64
-             * @description The version of the product in which this variant was last edited. Send it back with a change of the variant.
+             * @description The version of the product in which this variant was last edited. Send it back with a change
+             *     of the variant.
              */
             version: number;
         };
@@ -8446,34 +9037,45 @@ export interface components {
         VariantCount: {
             /**
              * Format: int64
-             * @description Units on the shelf, including those in carts and in orders that have not shipped. Fewer than these cause a shortage.
-             *     An unchanged quantity does not rank as a count.
+             * @description Units on the shelf, including those in carts and in orders that have not shipped. Fewer than
+             *     these cause a shortage. An unchanged quantity does not rank as a count.
              */
             on_hand: number;
             /**
              * Format: int64
-             * @description The units on hand that you last read; the default is 0, as for a new variant. The save is refused if they have changed since.
+             * @description The units on hand that you last read; the default is 0, as for a new variant. The save is
+             *     refused if they have changed since.
              */
             expected?: number;
-            /** @description Code of the location. Required if the SKU has ever had units at a sellable location other than `default`. */
+            /**
+             * @description Code of the location. Required if the SKU has ever had units at a sellable location other
+             *     than `default`.
+             */
             location?: string | null;
         };
         /** @description The fields of one thing that a shopper can buy. */
         VariantInput: {
             /**
-             * @description Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
-             *     Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+             * @description Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces
+             *     at the ends. It is normalized to Unicode NFC. If it changes, the stock and the unshipped
+             *     orders move along, unless carts hold units.
              * @example TENT-0042
              */
             sku: string;
-            /** @description Its value for each of at most 8 options. No other variant of the product may have the same values. */
+            /**
+             * @description Its value for each of at most 8 options. No other variant of the product may have the same
+             *     values.
+             */
             options?: components["schemas"]["VariantInputOptions"];
             /**
              * Format: int64
              * @description Position among the variants, 0 to 10^9. Without one, it goes after the others.
              */
             position?: number | null;
-            /** @description Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant. */
+            /**
+             * @description Whether it is for sale while its product is active; the default is `true`. Shoppers do not
+             *     see a disabled variant.
+             */
             enabled?: boolean;
             /** @description Plain text that adds to the product's description: at most 50,000 characters. */
             description?: string;
@@ -8485,13 +9087,14 @@ export interface components {
             regular_price: number;
             sale?: components["schemas"]["Sale"] | null;
             /**
-             * @description Its own prices, and whether it is for sale, by the key of a market. A write changes only the markets that it names, and `null`
-             *     removes an entry.
+             * @description Its own prices, and whether it is for sale, by the key of a market. A write changes only the
+             *     markets that it names, and `null` removes an entry.
              */
             markets?: components["schemas"]["VariantInputMarkets"];
             /**
              * Format: int64
-             * @description The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+             * @description The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write`
+             *     can see it.
              * @example 2150
              */
             cost?: number | null;
@@ -8506,18 +9109,25 @@ export interface components {
              * @example 2350
              */
             weight_grams?: number | null;
-            /** @description Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units. */
+            /**
+             * @description Whether stock is tracked; the default is `true`. If not, the variant is always available,
+             *     and reservations move no units.
+             */
             track_stock?: boolean;
             /**
-             * @description At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
-             *     ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
+             * @description At most 16 other variants that make up one unit of this one. Such a bundle has no stock of
+             *     its own, and its `track_stock` is ignored. A component can be disabled or belong to a draft,
+             *     but it cannot be a bundle.
              */
             components?: components["schemas"]["VariantInputComponents"];
             /** @description Ids of the product's images that show this variant. */
             image_ids?: components["schemas"]["VariantInputImageIds"];
             /** @description Properties that add to the product's `attributes`, with the same bounds. */
             attributes?: components["schemas"]["Attributes"];
-            /** @description Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`. They cannot be searched. */
+            /**
+             * @description Attributes that only callers with `catalog:write` can see, with the bounds of `attributes`.
+             *     They cannot be searched.
+             */
             private_attributes?: components["schemas"]["Attributes"];
             stock?: components["schemas"]["VariantCount"];
         };
@@ -8550,8 +9160,9 @@ export interface components {
         /** @description Fields to change. Missing fields keep their values, and `null` clears one. */
         VariantPatch: {
             /**
-             * @description Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces at the ends. It is normalized to
-             *     Unicode NFC. If it changes, the stock and the unshipped orders move along, unless carts hold units.
+             * @description Stock keeping unit, unique in the shop: 1 to 64 characters, no control characters, no spaces
+             *     at the ends. It is normalized to Unicode NFC. If it changes, the stock and the unshipped
+             *     orders move along, unless carts hold units.
              * @example TENT-0042
              */
             sku?: string;
@@ -8564,7 +9175,10 @@ export interface components {
              * @description Position among the variants, 0 to 10^9. Without one, it goes after the others.
              */
             position?: number | null;
-            /** @description Whether it is for sale while its product is active; the default is `true`. Shoppers do not see a disabled variant. */
+            /**
+             * @description Whether it is for sale while its product is active; the default is `true`. Shoppers do not
+             *     see a disabled variant.
+             */
             enabled?: boolean;
             /** @description Plain text that adds to the product's description: at most 50,000 characters. */
             description?: string;
@@ -8579,7 +9193,8 @@ export interface components {
             markets?: components["schemas"]["VariantPatchMarkets"];
             /**
              * Format: int64
-             * @description The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write` can see it.
+             * @description The shop's cost for one unit in minor units, 0 to 10^15. Only callers with `catalog:write`
+             *     can see it.
              * @example 2150
              */
             cost?: number | null;
@@ -8594,11 +9209,15 @@ export interface components {
              * @example 2350
              */
             weight_grams?: number | null;
-            /** @description Whether stock is tracked; the default is `true`. If not, the variant is always available, and reservations move no units. */
+            /**
+             * @description Whether stock is tracked; the default is `true`. If not, the variant is always available,
+             *     and reservations move no units.
+             */
             track_stock?: boolean;
             /**
-             * @description At most 16 other variants that make up one unit of this one. Such a bundle has no stock of its own, and its `track_stock` is
-             *     ignored. A component can be disabled or belong to a draft, but it cannot be a bundle.
+             * @description At most 16 other variants that make up one unit of this one. Such a bundle has no stock of
+             *     its own, and its `track_stock` is ignored. A component can be disabled or belong to a draft,
+             *     but it cannot be a bundle.
              */
             components?: components["schemas"]["Component"][] | null;
             /** @description Ids of the product's images that show this variant. */
@@ -8619,7 +9238,8 @@ export interface components {
             id?: string | null;
             /**
              * Format: int64
-             * @description The variant's `version` as you have read it. The change fails with 412 if the variant has been edited since.
+             * @description The variant's `version` as you have read it. The change fails with 412 if the variant has
+             *     been edited since.
              */
             version?: number | null;
         };
@@ -8641,7 +9261,10 @@ export interface components {
              */
             reserved: number;
         };
-        /** @description A destination of events. A webhook in the configuration can send to a broker instead of an HTTP endpoint. */
+        /**
+         * @description A destination of events. A webhook in the configuration can send to a broker instead of an HTTP
+         *     endpoint.
+         */
         Webhook: {
             /** @description Name in the configuration, or in the path of the request that created it. */
             name: string;
@@ -8656,17 +9279,29 @@ export interface components {
              * @description Maximum number of concurrent requests; `null` for a broker.
              */
             window?: number | null;
-            /** @description Credentials that created it; `null` for a webhook from the configuration, which the API cannot change. */
+            /**
+             * @description Credentials that created it; `null` for a webhook from the configuration, which the API
+             *     cannot change.
+             */
             created_by?: string | null;
-            /** @description Credentials that last changed it or rotated its secret; `null` for a webhook from the configuration. */
+            /**
+             * @description Credentials that last changed it or rotated its secret; `null` for a webhook from the
+             *     configuration.
+             */
             updated_by?: string | null;
             /** @description Credentials that chose its current URL; `null` for a webhook from the configuration. */
             url_set_by?: string | null;
-            /** @description Credentials that generated its current signing secret, and so have seen it; `null` for a webhook from the configuration. */
+            /**
+             * @description Credentials that generated its current signing secret, and so have seen it; `null` for a
+             *     webhook from the configuration.
+             */
             secret_set_by?: string | null;
             /** @description Whether the switch `webhook.NAME` or `webhooks` is disabled. */
             paused: boolean;
-            /** @description Whether the receiver has responded with `410 Gone`. Events then wait until the webhook is resumed or gets another URL. */
+            /**
+             * @description Whether the receiver has responded with `410 Gone`. Events then wait until the webhook is
+             *     resumed or gets another URL.
+             */
             gone: boolean;
             /**
              * Format: date-time
@@ -8687,7 +9322,8 @@ export interface components {
             lag_seconds?: number | null;
             /**
              * Format: int64
-             * @description Number of undelivered events that were set aside because they kept failing, counted up to 10,000. They are not in `backlog`.
+             * @description Number of undelivered events that were set aside because they kept failing, counted up to
+             *     10,000. They are not in `backlog`.
              */
             failed_events: number;
             last_error?: components["schemas"]["LastError"] | null;
@@ -8695,13 +9331,15 @@ export interface components {
         /** @description A webhook. */
         WebhookInput: {
             /**
-             * @description URL that gets the events. Its address must be public, or in `events.allowed_networks`. Responses show only its origin.
-             *     It is required for a new webhook; without it, an existing one keeps its URL.
+             * @description URL that gets the events. Its address must be public, or in `events.allowed_networks`.
+             *     Responses show only its origin. It is required for a new webhook; without it, an existing
+             *     one keeps its URL.
              * @example https://erp.example/hooks/stanchion
              */
             url?: string;
             /**
-             * @description Event types, or patterns such as `product.*`. `*` omits `order.*` and `quantity.changed`, and `feed.gap` is always sent.
+             * @description Event types, or patterns such as `product.*`. `*` omits `order.*` and `quantity.changed`,
+             *     and `feed.gap` is always sent.
              * @example [
              *       "product.*",
              *       "stock.out"
@@ -8710,12 +9348,14 @@ export interface components {
             types: components["schemas"]["EventPattern"][];
             /**
              * Format: int32
-             * @description Maximum number of concurrent requests. Without it, a new webhook gets 8, and an existing one keeps its window.
+             * @description Maximum number of concurrent requests. Without it, a new webhook gets 8, and an existing one
+             *     keeps its window.
              */
             window?: number | null;
             /**
-             * @description Up to five headers for every request, such as a gateway's token. Responses show only their names. Without this field, a webhook
-             *     keeps its headers; `{}` removes them. If it has any, a change of the URL requires this field.
+             * @description Up to five headers for every request, such as a gateway's token. Responses show only their
+             *     names. Without this field, a webhook keeps its headers; `{}` removes them. If it has any, a
+             *     change of the URL requires this field.
              */
             headers?: components["schemas"]["WebhookInputHeaders"];
         };
@@ -8765,11 +9405,17 @@ export interface components {
         ImportReport: {
             /** @description Counts of the import. */
             summary: components["schemas"]["ImportSummary"];
-            /** @description Findings from the comparison with the stored products, such as a change of status or a tenfold price. */
+            /**
+             * @description Findings from the comparison with the stored products, such as a change of status or a
+             *     tenfold price.
+             */
             warnings?: components["schemas"]["ShopFileWarning"][] | null;
             file?: components["schemas"]["ShopFileReport"] | null;
             missing?: components["schemas"]["ImportMissing"] | null;
-            /** @description In a dry run: the variants that would be created or changed, with their fields. These are the first 200 by SKU. */
+            /**
+             * @description In a dry run: the variants that would be created or changed, with their fields. These
+             *     are the first 200 by SKU.
+             */
             changes?: components["schemas"]["ProductChange"][] | null;
             /** @description The lines that were not applied. */
             rejected: components["schemas"]["BadLine"][];
@@ -8783,11 +9429,14 @@ export interface components {
              */
             version: number;
             /**
-             * @description For a product: its slug after the change, or before its deletion. Callers without `catalog:write` get it only if shoppers can open
-             *     it, or could until this change.
+             * @description For a product: its slug after the change, or before its deletion. Callers without
+             *     `catalog:write` get it only if shoppers can open it, or could until this change.
              */
             slug?: string;
-            /** @description For a product whose slug has changed: the slug before. Callers without `catalog:write` get it only if shoppers could open it. */
+            /**
+             * @description For a product whose slug has changed: the slug before. Callers without `catalog:write` get
+             *     it only if shoppers could open it.
+             */
             former_slug?: string;
         };
         CategoryWebhookEventData: {
@@ -8827,7 +9476,8 @@ export interface components {
             version: number;
             /**
              * Format: uuid
-             * @description For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
+             * @description For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if
+             *     none does.
              */
             product_id?: string;
         };
@@ -8841,7 +9491,8 @@ export interface components {
             version: number;
             /**
              * Format: uuid
-             * @description For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
+             * @description For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if
+             *     none does.
              */
             product_id?: string;
         };
@@ -9085,11 +9736,14 @@ export interface components {
             time: string;
             kind: components["schemas"]["ChangeKind"];
             /**
-             * @description For a product: its slug after the change, or before its deletion. Callers without `catalog:write` get it only if shoppers can open
-             *     it, or could until this change.
+             * @description For a product: its slug after the change, or before its deletion. Callers without
+             *     `catalog:write` get it only if shoppers can open it, or could until this change.
              */
             slug?: string;
-            /** @description For a product whose slug has changed: the slug before. Callers without `catalog:write` get it only if shoppers could open it. */
+            /**
+             * @description For a product whose slug has changed: the slug before. Callers without `catalog:write` get
+             *     it only if shoppers could open it.
+             */
             former_slug?: string;
         };
         StockFeedChange: {
@@ -9110,7 +9764,8 @@ export interface components {
             kind: components["schemas"]["ChangeKind"];
             /**
              * Format: uuid
-             * @description For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
+             * @description For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if
+             *     none does.
              */
             product_id?: string;
         };
@@ -9200,7 +9855,8 @@ export interface components {
             kind: components["schemas"]["ChangeKind"];
             /**
              * Format: uuid
-             * @description For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
+             * @description For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if
+             *     none does.
              */
             product_id?: string;
         };
@@ -9222,7 +9878,8 @@ export interface components {
             kind: components["schemas"]["ChangeKind"];
             /**
              * Format: uuid
-             * @description For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if none does.
+             * @description For `stock`, `shortage` and `quantity`: the product that has the SKU now. It is missing if
+             *     none does.
              */
             product_id?: string;
         };
@@ -9355,6 +10012,7 @@ export type CountSummary = components['schemas']['CountSummary'];
 export type CountWarning = components['schemas']['CountWarning'];
 export type CreatedKey = components['schemas']['CreatedKey'];
 export type CurrentKey = components['schemas']['CurrentKey'];
+export type CurrentStock = components['schemas']['CurrentStock'];
 export type DailySales = components['schemas']['DailySales'];
 export type DeliveryAttempt = components['schemas']['DeliveryAttempt'];
 export type DeliveryAttemptList = components['schemas']['DeliveryAttemptList'];
@@ -9508,7 +10166,6 @@ export type PersonPatch = components['schemas']['PersonPatch'];
 export type PersonRole = components['schemas']['PersonRole'];
 export type Policy = components['schemas']['Policy'];
 export type PolicyInput = components['schemas']['PolicyInput'];
-export type PresentStock = components['schemas']['PresentStock'];
 export type PreviewedField = components['schemas']['PreviewedField'];
 export type PreviewedPrices = components['schemas']['PreviewedPrices'];
 export type PreviewedProduct = components['schemas']['PreviewedProduct'];
@@ -10163,7 +10820,10 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
+                /**
+                 * @description Key chosen by the client; a retry sends the same key. A stored response has
+                 *     `Idempotent-Replayed: true`
+                 */
                 "Idempotency-Key"?: string | null;
             };
             path?: never;
@@ -11092,17 +11752,29 @@ export interface operations {
                 /** @description One to 100 SKUs */
                 sku: string[];
                 /**
-                 * @description The wanted quantity of each `sku`, in the same order. More than 10 units, also of one component of several bundles, require the
-                 *     scope `stock:read`
+                 * @description The wanted quantity of each `sku`, in the same order. More than 10 units, also of one
+                 *     component of several bundles, require the scope `stock:read`
                  */
                 quantity?: number[];
-                /** @description Whether to include each item's `image`, and its `lowest_prior_price` or `partial_prior_price` */
+                /**
+                 * @description Whether to include each item's `image`, and its `lowest_prior_price` or
+                 *     `partial_prior_price`
+                 */
                 details?: boolean;
-                /** @description Code of a public location. `availability` and `can_order` then refer to a cart that is restricted to it, and so cannot backorder */
+                /**
+                 * @description Code of a public location. `availability` and `can_order` then refer to a cart that is
+                 *     restricted to it, and so cannot backorder
+                 */
                 location?: string;
-                /** @description Key of a market. Prices are then in its currency, and variants that are not for sale there are left out */
+                /**
+                 * @description Key of a market. Prices are then in its currency, and variants that are not for sale there
+                 *     are left out
+                 */
                 market?: string;
-                /** @description A language tag such as `fr-CH`. The products' names are then translated, and each item has `labels` */
+                /**
+                 * @description A language tag such as `fr-CH`. The products' names are then translated, and each item has
+                 *     `labels`
+                 */
                 locale?: string;
             };
             header?: never;
@@ -11447,9 +12119,15 @@ export interface operations {
     list_categories: {
         parameters: {
             query?: {
-                /** @description Whether to add `rule` and `translations` to a category that has them. Requires `catalog:write` */
+                /**
+                 * @description Whether to add `rule` and `translations` to a category that has them. Requires
+                 *     `catalog:write`
+                 */
                 details?: boolean;
-                /** @description A language tag such as `fr-CH`. Each text is then translated, and falls back to `fr` and then to the original */
+                /**
+                 * @description A language tag such as `fr-CH`. Each text is then translated, and falls back to `fr` and
+                 *     then to the original
+                 */
                 locale?: string;
             };
             header?: never;
@@ -11550,9 +12228,15 @@ export interface operations {
     get_category: {
         parameters: {
             query?: {
-                /** @description Whether to add `rule` and `translations` to a category that has them. Requires `catalog:write` */
+                /**
+                 * @description Whether to add `rule` and `translations` to a category that has them. Requires
+                 *     `catalog:write`
+                 */
                 details?: boolean;
-                /** @description A language tag such as `fr-CH`. Each text is then translated, and falls back to `fr` and then to the original */
+                /**
+                 * @description A language tag such as `fr-CH`. Each text is then translated, and falls back to `fr` and
+                 *     then to the original
+                 */
                 locale?: string;
             };
             header?: never;
@@ -11659,7 +12343,10 @@ export interface operations {
     put_category: {
         parameters: {
             query?: {
-                /** @description Whether to add `rule` and `translations` to a category that has them. Requires `catalog:write` */
+                /**
+                 * @description Whether to add `rule` and `translations` to a category that has them. Requires
+                 *     `catalog:write`
+                 */
                 details?: boolean;
             };
             header?: never;
@@ -11922,7 +12609,10 @@ export interface operations {
     update_category: {
         parameters: {
             query?: {
-                /** @description Whether to add `rule` and `translations` to a category that has them. Requires `catalog:write` */
+                /**
+                 * @description Whether to add `rule` and `translations` to a category that has them. Requires
+                 *     `catalog:write`
+                 */
                 details?: boolean;
             };
             header?: never;
@@ -12065,12 +12755,15 @@ export interface operations {
                 /** @description `next_cursor` of the previous response, or `now` for a cursor at the newest change */
                 after: string;
                 /**
-                 * @description One or more topics; by default, all that the caller may read, except `order` and `quantity`. These two, `stock` and `shortage`
-                 *     also require the scope `stock:read`. `category`, `market` and `locale` require `catalog:write`, and `job` requires credentials for
-                 *     all queues.
+                 * @description One or more topics; by default, all that the caller may read, except `order` and `quantity`.
+                 *     These two, `stock` and `shortage` also require the scope `stock:read`. `category`, `market`
+                 *     and `locale` require `catalog:write`, and `job` requires credentials for all queues.
                  */
                 topic?: components["schemas"]["Topic"][];
-                /** @description Maximum time to wait for a change; default 20. The response can be empty even before this time is over. */
+                /**
+                 * @description Maximum time to wait for a change; default 20. The response can be empty even before this
+                 *     time is over.
+                 */
                 wait_seconds?: number;
             };
             header?: never;
@@ -12772,7 +13465,10 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client. For an hour, its next requests with the same key join this one's action in the history */
+                /**
+                 * @description Key chosen by the client. For an hour, its next requests with the same key join this one's
+                 *     action in the history
+                 */
                 "Action-Key"?: string | null;
             };
             path: {
@@ -12877,7 +13573,10 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client. For an hour, its next requests with the same key join this one's action in the history */
+                /**
+                 * @description Key chosen by the client. For an hour, its next requests with the same key join this one's
+                 *     action in the history
+                 */
                 "Action-Key"?: string | null;
             };
             path: {
@@ -13335,7 +14034,7 @@ export interface operations {
                 reason?: "error" | "permanent" | "arguments" | "panic" | "timeout" | "out_of_memory" | "crash" | "lost_lease" | "poison" | "cancelled" | "given_back" | "snoozed" | "unknown_kind";
                 /** @description Only jobs with this concurrency key */
                 concurrency_key?: string;
-                /** @description Only jobs that wait for a place of their concurrency key, or with `false` only the others */
+                /** @description Only jobs that wait for a slot of their concurrency key, or with `false` only the others */
                 blocked?: boolean;
                 /** @description Maximum number of jobs; default 50 */
                 limit?: number;
@@ -13435,7 +14134,10 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
+                /**
+                 * @description Key chosen by the client; a retry sends the same key. A stored response has
+                 *     `Idempotent-Replayed: true`
+                 */
                 "Idempotency-Key"?: string | null;
             };
             path?: never;
@@ -13583,7 +14285,10 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
+                /**
+                 * @description Key chosen by the client; a retry sends the same key. A stored response has
+                 *     `Idempotent-Replayed: true`
+                 */
                 "Idempotency-Key"?: string | null;
             };
             path?: never;
@@ -15640,7 +16345,10 @@ export interface operations {
                 enforce?: string;
             };
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
+                /**
+                 * @description Key chosen by the client; a retry sends the same key. A stored response has
+                 *     `Idempotent-Replayed: true`
+                 */
                 "Idempotency-Key"?: string | null;
             };
             path?: never;
@@ -16290,7 +16998,10 @@ export interface operations {
                 key: string;
             };
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
+                /**
+                 * @description Key chosen by the client; a retry sends the same key. A stored response has
+                 *     `Idempotent-Replayed: true`
+                 */
                 "Idempotency-Key"?: string | null;
             };
             path: {
@@ -18081,7 +18792,10 @@ export interface operations {
     put_market: {
         parameters: {
             query?: {
-                /** @description Confirms that the rate of a private or public market is removed, or changes by more than 20 % */
+                /**
+                 * @description Confirms that the rate of a private or public market is removed, or changes by more than
+                 *     20 %
+                 */
                 force?: boolean;
             };
             header?: {
@@ -20178,8 +20892,9 @@ export interface operations {
                 /** @description Sort order; default `newest` */
                 sort?: "newest" | "name" | "-name" | "popular";
                 /**
-                 * @description Whether to add each product's `private_attributes` and all its `variants`, with their `markets`, their availability and, with
-                 *     `stock:read`, their `locations`. Requires `catalog:write`, and bypasses all caches
+                 * @description Whether to add each product's `private_attributes` and all its `variants`, with their
+                 *     `markets`, their availability and, with `stock:read`, their `locations`. Requires
+                 *     `catalog:write`, and bypasses all caches
                  */
                 details?: boolean;
             };
@@ -20282,9 +20997,15 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
+                /**
+                 * @description Key chosen by the client; a retry sends the same key. A stored response has
+                 *     `Idempotent-Replayed: true`
+                 */
                 "Idempotency-Key"?: string | null;
-                /** @description Key chosen by the client. For an hour, its next requests with the same key join this one's action in the history */
+                /**
+                 * @description Key chosen by the client. For an hour, its next requests with the same key join this one's
+                 *     action in the history
+                 */
                 "Action-Key"?: string | null;
             };
             path?: never;
@@ -20423,15 +21144,18 @@ export interface operations {
         parameters: {
             query?: {
                 /**
-                 * @description Whether to read from the database, and to add `translations`, each variant's `markets` and, with `stock:read`, its `locations`.
-                 *     Requires `catalog:write`
+                 * @description Whether to read from the database, and to add `translations`, each variant's `markets` and,
+                 *     with `stock:read`, its `locations`. Requires `catalog:write`
                  */
                 details?: boolean;
-                /** @description Key of a market. The page then has that market's prices and only the variants that are for sale there, without private fields */
+                /**
+                 * @description Key of a market. The page then has that market's prices and only the variants that are for
+                 *     sale there, without private fields
+                 */
                 market?: string;
                 /**
-                 * @description A language tag such as `fr-CH`. The page then has translated texts and `labels`, without private fields. Each text falls back to
-                 *     `fr`, and then to the original
+                 * @description A language tag such as `fr-CH`. The page then has translated texts and `labels`, without
+                 *     private fields. Each text falls back to `fr`, and then to the original
                  */
                 locale?: string;
             };
@@ -20576,7 +21300,10 @@ export interface operations {
             header: {
                 /** @description `ETag` of the version to change, or `*` for any version */
                 "If-Match": string;
-                /** @description Key chosen by the client. For an hour, its next requests with the same key join this one's action in the history */
+                /**
+                 * @description Key chosen by the client. For an hour, its next requests with the same key join this one's
+                 *     action in the history
+                 */
                 "Action-Key"?: string | null;
             };
             path: {
@@ -20879,7 +21606,10 @@ export interface operations {
             header: {
                 /** @description `ETag` of the version to change, or `*` for any version */
                 "If-Match": string;
-                /** @description Key chosen by the client. For an hour, its next requests with the same key join this one's action in the history */
+                /**
+                 * @description Key chosen by the client. For an hour, its next requests with the same key join this one's
+                 *     action in the history
+                 */
                 "Action-Key"?: string | null;
             };
             path: {
@@ -21164,7 +21894,10 @@ export interface operations {
                 variant?: string;
             };
             header?: {
-                /** @description Key chosen by the client. For an hour, its next requests with the same key join this one's action in the history */
+                /**
+                 * @description Key chosen by the client. For an hour, its next requests with the same key join this one's
+                 *     action in the history
+                 */
                 "Action-Key"?: string | null;
             };
             path: {
@@ -22119,7 +22852,10 @@ export interface operations {
     get_reorder_report: {
         parameters: {
             query?: {
-                /** @description Number of days for which the stock should last, including the time until the delivery; default 30 */
+                /**
+                 * @description Number of days for which the stock should last, including the time until the delivery;
+                 *     default 30
+                 */
                 days?: number;
                 /** @description Maximum number of items; default 50 */
                 limit?: number;
@@ -22747,23 +23483,33 @@ export interface operations {
             query?: {
                 /** @description Only reservations with this SKU in a line, or as a component of a bundle */
                 sku?: string;
-                /** @description Only reservations with units at this location. With `state=confirmed`, only orders that still have units to ship from there */
+                /**
+                 * @description Only reservations with units at this location. With `state=confirmed`, only orders that
+                 *     still have units to ship from there
+                 */
                 location?: string;
                 /** @description Only reservations with this reference */
                 reference?: string;
                 /**
-                 * @description Only reservations whose reference contains this text, with the letters A to Z in any case. It searches the latest 50,000
-                 *     reservations, and as many unshipped orders and carts. An older one is found only by its whole reference, which must be stored as
-                 *     given, in lowercase or in uppercase
+                 * @description Only reservations whose reference contains this text, with the letters A to Z in any case.
+                 *     It searches the latest 50,000 reservations, and as many unshipped orders and carts. An older
+                 *     one is found only by its whole reference, which must be stored as given, in lowercase or in
+                 *     uppercase
                  */
                 q?: string;
                 /** @description Only reservations in this state */
                 state?: components["schemas"]["ReservationState"];
-                /** @description `true` for only those with unshipped units at a location that is short, or with backorders beyond the limit */
+                /**
+                 * @description `true` for only those with unshipped units at a location that is short, or with backorders
+                 *     beyond the limit
+                 */
                 short?: boolean;
                 /** @description `true` for only those that stand for the unshipped orders of another shop system */
                 imported?: boolean;
-                /** @description `true` for only orders: reservations that were confirmed, even if they have been shipped or canceled since */
+                /**
+                 * @description `true` for only orders: reservations that were confirmed, even if they have been shipped or
+                 *     canceled since
+                 */
                 paid?: boolean;
                 /** @description Maximum number of reservations; default 50 */
                 limit?: number;
@@ -22863,7 +23609,10 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
+                /**
+                 * @description Key chosen by the client; a retry sends the same key. A stored response has
+                 *     `Idempotent-Replayed: true`
+                 */
                 "Idempotency-Key"?: string | null;
             };
             path?: never;
@@ -23108,7 +23857,10 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
+                /**
+                 * @description Key chosen by the client; a retry sends the same key. A stored response has
+                 *     `Idempotent-Replayed: true`
+                 */
                 "Idempotency-Key"?: string | null;
                 /** @description `ETag` of the version to change */
                 "If-Match"?: string | null;
@@ -23270,7 +24022,10 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
+                /**
+                 * @description Key chosen by the client; a retry sends the same key. A stored response has
+                 *     `Idempotent-Replayed: true`
+                 */
                 "Idempotency-Key"?: string | null;
                 /** @description `ETag` of the version to change */
                 "If-Match"?: string | null;
@@ -23430,7 +24185,10 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
+                /**
+                 * @description Key chosen by the client; a retry sends the same key. A stored response has
+                 *     `Idempotent-Replayed: true`
+                 */
                 "Idempotency-Key"?: string | null;
                 /** @description `ETag` of the version to change */
                 "If-Match"?: string | null;
@@ -23854,7 +24612,10 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
+                /**
+                 * @description Key chosen by the client; a retry sends the same key. A stored response has
+                 *     `Idempotent-Replayed: true`
+                 */
                 "Idempotency-Key"?: string | null;
                 /** @description `ETag` of the version to change */
                 "If-Match"?: string | null;
@@ -24014,7 +24775,10 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
+                /**
+                 * @description Key chosen by the client; a retry sends the same key. A stored response has
+                 *     `Idempotent-Replayed: true`
+                 */
                 "Idempotency-Key"?: string | null;
                 /** @description `ETag` of the version to change */
                 "If-Match"?: string | null;
@@ -26338,7 +27102,10 @@ export interface operations {
             query?: {
                 /** @description Only SKUs with this availability */
                 state?: components["schemas"]["Availability"];
-                /** @description Only variants whose product has this status. A disabled variant of an active product counts as `draft` */
+                /**
+                 * @description Only variants whose product has this status. A disabled variant of an active product counts
+                 *     as `draft`
+                 */
                 status?: components["schemas"]["ProductStatus"];
                 /** @description Whether to list only SKUs with a `shortage`, at any of their locations */
                 short?: boolean;
@@ -26347,13 +27114,13 @@ export interface operations {
                 /** @description A whole SKU, or a barcode with or without leading zeros */
                 code?: string;
                 /**
-                 * @description Up to `limit` whole SKUs, instead of any other filter or order. The page has what `GET /v1/stock/{sku}` returns for each of them
-                 *     that belongs to a variant
+                 * @description Up to `limit` whole SKUs, instead of any other filter or order. The page has what
+                 *     `GET /v1/stock/{sku}` returns for each of them that belongs to a variant
                  */
                 sku?: string[];
                 /**
-                 * @description Only SKUs that this location carries. `state`, `sort` and `availability` then refer to its units, without
-                 *     backorders. At a location that is not sellable, all SKUs are sold out.
+                 * @description Only SKUs that this location carries. `state`, `sort` and `availability` then refer to its
+                 *     units, without backorders. At a location that is not sellable, all SKUs are sold out.
                  */
                 location?: string;
                 /** @description Order; default `sku` */
@@ -26456,7 +27223,10 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
+                /**
+                 * @description Key chosen by the client; a retry sends the same key. A stored response has
+                 *     `Idempotent-Replayed: true`
+                 */
                 "Idempotency-Key"?: string | null;
             };
             path?: never;
@@ -27076,7 +27846,10 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
+                /**
+                 * @description Key chosen by the client; a retry sends the same key. A stored response has
+                 *     `Idempotent-Replayed: true`
+                 */
                 "Idempotency-Key"?: string | null;
                 /** @description `ETag` of the version to change */
                 "If-Match"?: string | null;
@@ -27345,7 +28118,10 @@ export interface operations {
         parameters: {
             query?: never;
             header?: {
-                /** @description Key chosen by the client; a retry sends the same key. A stored response has `Idempotent-Replayed: true` */
+                /**
+                 * @description Key chosen by the client; a retry sends the same key. A stored response has
+                 *     `Idempotent-Replayed: true`
+                 */
                 "Idempotency-Key"?: string | null;
                 /** @description `ETag` of the version to change */
                 "If-Match"?: string | null;
