@@ -88,14 +88,14 @@ pub(crate) enum CountReason {
     /// The SKU is a bundle, which has no stock of its own.
     Bundle,
     /// The location does not have the `expected` units.
-    Conflict(CurrentStock),
+    Conflict(PresentStock),
     /// Another client of the database has locked the variant or its stock.
     Locked,
 }
 
 /// Current stock that differs from a count's expected quantity.
 #[derive(Serialize, ToSchema)]
-pub(crate) struct CurrentStock {
+pub(crate) struct PresentStock {
     /// Units on hand.
     on_hand: i64,
 }
@@ -264,7 +264,7 @@ impl Counting {
             }
             Counted::Conflict(row) => {
                 let on_hand = row.on_hand_at(count.location());
-                return Err(CountReason::Conflict(CurrentStock { on_hand }));
+                return Err(CountReason::Conflict(PresentStock { on_hand }));
             }
             Counted::Refused(refusal) => {
                 return Err(match refusal {
