@@ -76,11 +76,12 @@ fn banned_code(file: &File, parts: &Parts, violations: &mut Vec<Violation>) {
     }
 }
 
-/// Tables and code blocks cannot be wrapped, and a released migration must not change.
+/// Tables and code blocks cannot be wrapped. Migrations and generated files must not change.
 fn long_comments(file: &File, violations: &mut Vec<Violation>) {
     let marker = match file.path.rsplit('.').next() {
         _ if file.path.contains("/migrations/") => return,
         _ if file.path.starts_with("compatibility/releases/") => return,
+        _ if file.text.starts_with("//! Generated from") => return,
         Some("rs") => "//",
         Some("sql" | "lua") => "--",
         _ => return,
