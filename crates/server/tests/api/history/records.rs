@@ -146,7 +146,8 @@ async fn an_action_key_lasts_an_hour_however_many_edits_follow(shop: Shop) {
     };
 
     // A change of the stock alone stores its action with another statement.
-    let first = save(json!({"stock": {"on_hand": 5, "expected": 3}})).await;
+    save(json!({"stock": {"on_hand": 5, "expected": 3}})).await;
+    let first = shop.get("/v1/actions").await["items"][0]["id"].clone();
     for cost in 1..=101 {
         shop.patch("/v1/products/b", json!({"cost": cost})).await;
     }
