@@ -840,17 +840,6 @@ class CurrentKey(TypedDict):
     """
 
 
-class CurrentStock(TypedDict):
-    """
-    Current stock that differs from a count's expected quantity.
-    """
-
-    on_hand: int
-    """
-    Units on hand.
-    """
-
-
 class DailySales(TypedDict):
     """
     The sales of one day.
@@ -2494,6 +2483,17 @@ class PolicyInput(TypedDict):
     Maximum delay after any failure, at least `backoff_base_ms`.
     """
     jitter: NotRequired[Jitter | None]
+
+
+class PresentStock(TypedDict):
+    """
+    Current stock that differs from a count's expected quantity.
+    """
+
+    on_hand: int
+    """
+    Units on hand.
+    """
 
 
 class PreviewedField(FieldDiff):
@@ -5088,7 +5088,7 @@ class CountReason2(TypedDict):
     The location does not have the `expected` units.
     """
 
-    conflict: CurrentStock
+    conflict: PresentStock
     """
     The location does not have the `expected` units.
     """

@@ -4138,7 +4138,7 @@ export interface components {
             invalid: string;
         } | "unknown_sku" | "unknown_location" | "ambiguous_location" | "bundle" | {
             /** @description The location does not have the `expected` units. */
-            conflict: components["schemas"]["CurrentStock"];
+            conflict: components["schemas"]["PresentStock"];
         } | "locked";
         /** @description Line counts by result. */
         CountSummary: {
@@ -4203,14 +4203,6 @@ export interface components {
              *     ]
              */
             limits?: string[] | null;
-        };
-        /** @description Current stock that differs from a count's expected quantity. */
-        CurrentStock: {
-            /**
-             * Format: int64
-             * @description Units on hand.
-             */
-            on_hand: number;
         };
         /** @description The sales of one day. */
         DailySales: {
@@ -6655,6 +6647,14 @@ export interface components {
              */
             backoff_cap_ms?: number | null;
             jitter?: components["schemas"]["Jitter"] | null;
+        };
+        /** @description Current stock that differs from a count's expected quantity. */
+        PresentStock: {
+            /**
+             * Format: int64
+             * @description Units on hand.
+             */
+            on_hand: number;
         };
         /** @description A changed field. If several variants have it, the values are those of the first. */
         PreviewedField: components["schemas"]["FieldDiff"] & {
@@ -10012,7 +10012,6 @@ export type CountSummary = components['schemas']['CountSummary'];
 export type CountWarning = components['schemas']['CountWarning'];
 export type CreatedKey = components['schemas']['CreatedKey'];
 export type CurrentKey = components['schemas']['CurrentKey'];
-export type CurrentStock = components['schemas']['CurrentStock'];
 export type DailySales = components['schemas']['DailySales'];
 export type DeliveryAttempt = components['schemas']['DeliveryAttempt'];
 export type DeliveryAttemptList = components['schemas']['DeliveryAttemptList'];
@@ -10166,6 +10165,7 @@ export type PersonPatch = components['schemas']['PersonPatch'];
 export type PersonRole = components['schemas']['PersonRole'];
 export type Policy = components['schemas']['Policy'];
 export type PolicyInput = components['schemas']['PolicyInput'];
+export type PresentStock = components['schemas']['PresentStock'];
 export type PreviewedField = components['schemas']['PreviewedField'];
 export type PreviewedPrices = components['schemas']['PreviewedPrices'];
 export type PreviewedProduct = components['schemas']['PreviewedProduct'];
