@@ -122,7 +122,10 @@ async function loadHistory(current, position, signal) {
   if (page.next_cursor) rest.unshift({ sku, cursor: page.next_cursor });
   // A variant can get the same SKU twice. Each SKU is read back to its first movement, so once is enough.
   for (const previous of (sku === current && page.former_skus) || [])
-    if (previous.sku !== current && !rest.some(({ sku }) => sku === previous.sku))
+    if (
+      previous.sku !== current &&
+      !rest.some(({ sku }) => sku === previous.sku)
+    )
       rest.push(previous);
   return {
     items: page.items.map((item) => ({ ...item, sku })),
