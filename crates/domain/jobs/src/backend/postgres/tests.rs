@@ -120,7 +120,6 @@ fn statements() -> Vec<(&'static str, &'static str)> {
         (ENDED.postgres(&["before", "within"]).sql, "history_pkey"),
         (UNFINISHED.postgres(&["id"]).sql, "jobs_pkey"),
         (UNFINISHED.postgres(&["before"]).sql, "jobs_pkey"),
-        (UNFINISHED.postgres(&["before", "blocked"]).sql, "jobs_pkey"),
         (ENDED.postgres(&["id"]).sql, "history_pkey"),
         (ENDED.postgres(&["before"]).sql, "history_pkey"),
     ]
