@@ -106,6 +106,6 @@ fn fleets(fixed: &Outcome, autoscaled: &Outcome) -> Table {
         ],
         rows: vec![("fixed", cells(fixed)), ("autoscaled", cells(autoscaled))],
         lesson: "Priorities let uploads overtake the import, but only more workers finish it sooner. The poison job ends as a dead \
-                 letter, and the jobs that crashed with it complete.",
+                 letter, and the jobs that crashed with it complete. Any other dead letter has used up its attempts in the outage.",
     }
 }
