@@ -16,7 +16,9 @@ class Chapter:
         self.text = (DOCS / "design" / name).read_text(encoding="utf-8")
         self.unused = {}
         for name, language, code in re.findall(r"(?:^<!-- tested: (\S+) -->\n)?^```(\w+)\n(.*?)^```$", self.text, re.M | re.S):
-            assert name or language == "text", f"this block has no test:\n{code}"
+            # The tests of dev/sim compare these blocks with the command's output.
+            is_simulation = code.startswith("$ cargo sim ")
+            assert name or is_simulation or language == "text", f"this block has no test:\n{code}"
             if name:
                 self.unused[name] = code
         self.blocks = dict(self.unused)
