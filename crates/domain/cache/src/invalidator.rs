@@ -55,7 +55,7 @@ impl Invalidator {
         let current_for = store.config().feed_poll + TOLERANCE;
         Self {
             store: store.clone(),
-            follower: Follower::default(),
+            follower: Follower::eager(),
             age: Arc::new(FeedAge::new(current_for, stale_if_error)),
             first,
         }

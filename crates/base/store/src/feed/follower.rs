@@ -21,8 +21,10 @@ use crate::StoreError;
 /// Pause after an error. It is short, because caches cannot be used for long without the feed.
 const RETRY: Duration = Duration::from_millis(50);
 /// Shortest pause between two reads for which no caller waits. Without it, every follower of every
-/// server would read after every commit.
-const MIN_PAUSE: Duration = Duration::from_millis(10);
+/// server would read after every commit, although few commits concern API keys or limits.
+const MIN_PAUSE: Duration = Duration::from_millis(100);
+/// Replaces [`MIN_PAUSE`] for [`Follower::eager`].
+const EAGER_MIN_PAUSE: Duration = Duration::from_millis(10);
 
 /// State that a [`Follower`] keeps up to date.
 pub trait Consumer: Send {
@@ -59,12 +61,30 @@ pub struct Page {
 /// to clone.
 ///
 /// By default it reads whenever it is notified of a commit, and at least every
-/// [`feed_poll`](crate::StoreConfig::feed_poll). It pauses for 10 ms between two reads, unless a
-/// caller is waiting in [`Follower::catch_up`].
+/// [`feed_poll`](crate::StoreConfig::feed_poll). The commits of a busy shop share a read, because
+/// it pauses for 100 ms between two reads, unless `feed_poll` is shorter or a caller is waiting in
+/// [`Follower::catch_up`].
 #[derive(Clone, Debug, Default)]
 pub struct Follower {
-    interval: Option<Duration>,
+    pace: Pace,
     callers: Arc<Callers>,
+}
+
+/// The schedule of the reads for which no caller waits.
+#[derive(Clone, Copy, Debug)]
+enum Pace {
+    /// After a hint or the poll interval, but not before the end of a pause.
+    Hinted { min_pause: Duration },
+    /// After this pause, regardless of hints.
+    Fixed(Duration),
+}
+
+impl Default for Pace {
+    fn default() -> Self {
+        Self::Hinted {
+            min_pause: MIN_PAUSE,
+        }
+    }
 }
 
 /// Calls of [`Follower::catch_up`], which are numbered from 1.
@@ -94,11 +114,22 @@ pub enum NotCaughtUp {
 }
 
 impl Follower {
+    /// Creates a follower that pauses for only 10 ms between two reads. This suits a cache whose
+    /// readers expect to see each change right away.
+    pub fn eager() -> Self {
+        Self {
+            pace: Pace::Hinted {
+                min_pause: EAGER_MIN_PAUSE,
+            },
+            callers: Arc::default(),
+        }
+    }
+
     /// Creates a follower that ignores hints and pauses for `interval` between two reads, unless a
     /// caller waits. This suits a consumer for which a batch of changes costs about as much as one.
     pub fn with_interval(interval: Duration) -> Self {
         Self {
-            interval: Some(interval),
+            pace: Pace::Fixed(interval),
             callers: Arc::default(),
         }
     }
@@ -139,7 +170,10 @@ impl Follower {
                         read = None;
                     }
                     self.fail_calls_up_to(last_call);
-                    sleep(self.interval.unwrap_or(RETRY)).await;
+                    match self.pace {
+                        Pace::Hinted { .. } => sleep(RETRY).await,
+                        Pace::Fixed(interval) => sleep(interval).await,
+                    }
                 }
             }
         }
@@ -148,9 +182,12 @@ impl Follower {
     /// Waits until the next read is due, or there is a call after the `answered` one.
     async fn pause(&self, tail: &mut Tail, answered: u64) {
         let due = async {
-            match self.interval {
-                Some(interval) => sleep(interval).await,
-                None => tokio::join!(tail.wait(), sleep(MIN_PAUSE)).0,
+            match self.pace {
+                Pace::Hinted { min_pause } => {
+                    let pause = sleep(min_pause.min(tail.poll_interval()));
+                    tokio::join!(tail.wait(), pause);
+                }
+                Pace::Fixed(interval) => sleep(interval).await,
             }
         };
         let called = async {

@@ -124,6 +124,10 @@ impl Tail {
         self.store.clock().monotonic()
     }
 
+    pub(super) fn poll_interval(&self) -> Duration {
+        self.store.config().feed_poll
+    }
+
     /// Waits for a hint or the poll interval, then polls once.
     ///
     /// # Errors
@@ -135,7 +139,7 @@ impl Tail {
 
     /// Waits for a hint or the poll interval.
     pub async fn wait(&mut self) {
-        let wait = self.store.config().feed_poll;
+        let wait = self.poll_interval();
         // The caller polls after a timeout, too, because hints can be lost.
         let _hint_or_timeout = tokio::time::timeout(wait, self.hints.changed()).await;
     }

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
-use stanchion_store::StoreError;
 use stanchion_store::feed::{Consumer, Follower, NotCaughtUp, Page, Start, Tail};
+use stanchion_store::{Store, StoreError};
 use stanchion_testkit::{on_both_databases, within};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
@@ -10,11 +10,15 @@ use crate::databases::Subject;
 use crate::feed::{change, commit};
 
 const DEADLINE: Duration = Duration::from_secs(60);
+const DEFAULT_PAUSE: Duration = Duration::from_millis(100);
 
 on_both_databases! {
     a_read_of_several_pages_is_dated_by_its_start
     a_failed_page_is_applied_again_and_fails_the_waiting_caller
     a_caller_outlasts_a_fatal_error
+    frequent_commits_cause_at_most_ten_reads_a_second
+    an_eager_follower_reads_more_often
+    the_pause_is_no_longer_than_the_poll_interval
 }
 
 /// A page as the consumer got it. The consumer waits for `result`.
@@ -65,6 +69,14 @@ impl Following {
 
     async fn next(&mut self) -> Applied {
         within("a page", DEADLINE, self.pages.recv()).await.unwrap()
+    }
+
+    /// Commits a change during the next read, and returns the start of that read.
+    async fn commit_during_read(&mut self, store: &Store) -> Duration {
+        let page = self.next().await;
+        commit(store, vec![change("a", 1)]).await;
+        page.result.send(Ok(())).unwrap();
+        page.fresh_as_of.unwrap()
     }
 }
 
@@ -137,4 +149,47 @@ async fn a_caller_outlasts_a_fatal_error(Subject { store, .. }: Subject) {
     let mut restarted = Following::start(&follower, tail().await);
     restarted.next().await.result.send(Ok(())).unwrap();
     assert_eq!(caller.await, Ok(()));
+}
+
+async fn frequent_commits_cause_at_most_ten_reads_a_second(Subject { store, .. }: Subject) {
+    let tail = store.tail("test", Start::Now).await.unwrap();
+    let mut following = Following::start(&Follower::default(), tail);
+    let mut previous = following.commit_during_read(&store).await;
+    for _ in 0..3 {
+        let started = following.commit_during_read(&store).await;
+        let interval = started.saturating_sub(previous);
+        assert!(interval >= DEFAULT_PAUSE, "{interval:?}");
+        previous = started;
+    }
+}
+
+async fn an_eager_follower_reads_more_often(Subject { store, .. }: Subject) {
+    wait_for_a_short_pause(&Follower::eager(), &store).await;
+}
+
+async fn the_pause_is_no_longer_than_the_poll_interval(Subject { guard, .. }: Subject) {
+    let store = guard
+        .open_with(|config| config.feed_poll = Duration::from_millis(10))
+        .await;
+    wait_for_a_short_pause(&Follower::default(), &store).await;
+}
+
+/// Commits until the follower pauses for less than the default. A busy machine can prolong any
+/// single pause.
+async fn wait_for_a_short_pause(follower: &Follower, store: &Store) {
+    let tail = store.tail("test", Start::Now).await.unwrap();
+    let mut following = Following::start(follower, tail);
+    let commit_until_short = async {
+        let mut page = following.next().await;
+        loop {
+            commit(store, vec![change("a", 1)]).await;
+            let applied_at = store.clock().monotonic();
+            page.result.send(Ok(())).unwrap();
+            page = following.next().await;
+            if page.fresh_as_of.unwrap() < applied_at + DEFAULT_PAUSE {
+                break;
+            }
+        }
+    };
+    within("a short pause", DEADLINE, commit_until_short).await;
 }
