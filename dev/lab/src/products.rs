@@ -9,6 +9,9 @@ use stanchion::demo;
 
 use crate::peers::wrk::{self, Load, Plan};
 
+/// Differs from the seed of the demo shop, with whose products BOLT trains the released binary.
+const SEED: u64 = demo::SEED + 1;
+
 /// Files with products and queries.
 pub(crate) struct Data {
     pub(crate) catalog: PathBuf,
@@ -36,7 +39,7 @@ impl Data {
         };
         if given.is_none() {
             generate(&data.catalog, count)?;
-            let queries = demo::products(demo::SEED, count).map(|product| {
+            let queries = demo::products(SEED, count).map(|product| {
                 let words: Vec<_> = product.name.split(' ').take(3).collect();
                 words.join(" ") + "\n"
             });
@@ -83,7 +86,7 @@ impl Data {
 /// Writes demo products with `count` variants in total, in the format of `stanchion import`.
 pub(crate) fn generate(path: &Path, count: usize) -> anyhow::Result<()> {
     let mut out = BufWriter::new(File::create(path)?);
-    for product in demo::products(demo::SEED, count) {
+    for product in demo::products(SEED, count) {
         serde_json::to_writer(&mut out, &product)?;
         out.write_all(b"\n")?;
     }
