@@ -9,6 +9,7 @@ use stanchion_testkit::Process;
 use tempfile::TempDir;
 
 use crate::connection::request;
+use crate::tool;
 
 /// The released binary.
 pub(crate) struct Binary {
@@ -37,6 +38,8 @@ impl Deref for Server {
 /// Timeout for the start of a server, which includes the first build of its search index.
 const START: Duration = Duration::from_mins(5);
 const COMMAND: Duration = Duration::from_mins(15);
+/// Name of the ELF section that BOLT adds to a binary.
+const BOLT_SECTION: &[u8] = b".note.bolt_info";
 
 impl Binary {
     /// Builds the binary as for a release, with all features. `LAB_SERVER_BINARY` names a binary to
@@ -57,6 +60,18 @@ impl Binary {
             wrapper: Vec::new(),
             images,
         })
+    }
+
+    /// Returns the binary's version, and whether BOLT has optimized it.
+    pub(crate) fn describe(&self) -> anyhow::Result<String> {
+        let output = tool::text(Command::new(&self.path).arg("--version"), "stanchion")?;
+        let version = output.lines().next().context("the binary has no version")?;
+        let bytes = std::fs::read(&self.path)?;
+        let has_bolt = bytes
+            .windows(BOLT_SECTION.len())
+            .any(|window| window == BOLT_SECTION);
+        let layout = if has_bolt { "with" } else { "without" };
+        Ok(format!("{version}, {layout} BOLT"))
     }
 
     /// Lets another command run the binary from now on.

@@ -1,7 +1,7 @@
 //! The cache of products, alone and beside the usual implementations.
 
 mod counters;
-mod rates;
+pub(super) mod rates;
 mod rule;
 
 use std::path::PathBuf;

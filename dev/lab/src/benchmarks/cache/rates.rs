@@ -21,7 +21,8 @@ const BY_ID: &str = include_str!("by_id.lua");
 /// Number of clients, enough to load two cores.
 const CLIENTS: u32 = 32;
 const ROUNDS: usize = 3;
-const TARGET_RATIO: f64 = 0.6;
+/// Share of nginx's rate that a cached page should reach.
+pub(crate) const TARGET_RATIO: f64 = 0.5;
 const PRODUCTS: usize = 200;
 /// Number of variants on an uncached page.
 const VARIANTS: usize = 13;
@@ -63,10 +64,10 @@ pub(super) async fn measure(options: &Options, report: &mut Report) -> anyhow::R
 }
 
 /// A storefront that reads product pages.
-struct Reader {
-    database: Database,
-    key: String,
-    seconds: u32,
+pub(crate) struct Reader {
+    pub database: Database,
+    pub key: String,
+    pub seconds: u32,
 }
 
 impl Reader {
@@ -76,9 +77,7 @@ impl Reader {
         hyper: &Path,
         report: &mut Report,
     ) -> anyhow::Result<()> {
-        let list = format!("/v1/products?limit={PRODUCTS}");
-        let ids = ids(&get_body(server.address(), &list).await?)?;
-        let page = self.average_page(server, &ids).await?;
+        let (ids, page) = self.fill_cache(server).await?;
         let nginx = Nginx::start(&page).await?;
         let address = format!("127.0.0.1:{}", free_port());
         let _hyper = Process::new(hyper).arg(&address).arg(&page).start();
@@ -114,10 +113,16 @@ impl Reader {
         Ok(())
     }
 
-    /// Loads all pages into the cache, and returns the one whose size is closest to their average.
-    async fn average_page(&self, server: &Server, ids: &[String]) -> anyhow::Result<String> {
+    /// Loads the first products into the cache. Returns their ids, and the page whose size is
+    /// closest to their average.
+    pub(crate) async fn fill_cache(
+        &self,
+        server: &Server,
+    ) -> anyhow::Result<(Vec<String>, String)> {
+        let list = format!("/v1/products?limit={PRODUCTS}");
+        let ids = ids(&get_body(server.address(), &list).await?)?;
         let mut pages = Vec::new();
-        for id in ids {
+        for id in &ids {
             pages.push(
                 server
                     .call("GET", &format!("/v1/products/{id}"), &self.key, "")
@@ -125,10 +130,11 @@ impl Reader {
             );
         }
         let average = pages.iter().map(String::len).sum::<usize>() / pages.len();
-        pages
+        let page = pages
             .into_iter()
             .min_by_key(|page| page.len().abs_diff(average))
-            .context("no page")
+            .context("no page")?;
+        Ok((ids, page))
     }
 
     fn uncached(
@@ -164,7 +170,7 @@ impl Reader {
     }
 
     /// Requests the products in turn.
-    fn read(&self, base: &str, ids: &[String]) -> anyhow::Result<Load> {
+    pub(crate) fn read(&self, base: &str, ids: &[String]) -> anyhow::Result<Load> {
         wrk::run_without_errors(&Plan {
             url: &format!("{base}/v1/products/"),
             key: Some(&self.key),

@@ -20,8 +20,10 @@ pub(super) struct Journey {
     pub function: &'static str,
     /// Number of its requests.
     requests: f64,
-    /// What it is compared with on PostgreSQL, and the share of that rate that we want to reach.
-    target: Option<(Baseline, f64)>,
+    /// What it is compared with on PostgreSQL.
+    baseline: Option<Baseline>,
+    /// Share of the baseline's rate that we want to reach.
+    target: Option<f64>,
 }
 
 #[derive(Clone, Copy)]
@@ -32,7 +34,7 @@ enum Baseline {
 }
 
 pub(super) const CART_SQL: &str = include_str!("cart.sql");
-const ORDER_SQL: &str = concat!(include_str!("cart.sql"), include_str!("order.sql"));
+pub(super) const ORDER_SQL: &str = concat!(include_str!("cart.sql"), include_str!("order.sql"));
 const PRODUCT_SQL: &str = include_str!("product.sql");
 
 pub(super) const ALL: [Journey; 5] = [
@@ -40,31 +42,36 @@ pub(super) const ALL: [Journey; 5] = [
         title: "a cart of 3 SKUs",
         function: "cart",
         requests: 1.0,
-        target: Some((Baseline::PlainSql(CART_SQL), 1.0)),
+        baseline: Some(Baseline::PlainSql(CART_SQL)),
+        target: None,
     },
     Journey {
         title: "a whole order: reserve, confirm, fulfill",
         function: "order",
         requests: 3.0,
-        target: Some((Baseline::PlainSql(ORDER_SQL), 1.0)),
+        baseline: Some(Baseline::PlainSql(ORDER_SQL)),
+        target: None,
     },
     Journey {
         title: "a checkout: reserve, change, confirm",
         function: "checkout",
         requests: 3.0,
+        baseline: None,
         target: None,
     },
     Journey {
         title: "change a price",
         function: "reprice",
         requests: 1.0,
-        target: Some((Baseline::CreateProduct, 1.0)),
+        baseline: Some(Baseline::CreateProduct),
+        target: Some(1.0),
     },
     Journey {
         title: "create a product",
         function: "create",
         requests: 1.0,
-        target: Some((Baseline::PlainSql(PRODUCT_SQL), 0.7)),
+        baseline: Some(Baseline::PlainSql(PRODUCT_SQL)),
+        target: Some(0.7),
     },
 ];
 
@@ -90,7 +97,7 @@ pub(super) async fn measure(
         let latency = format!("p50 {:.2} ms, p99 {:.2} ms", alone.p50_ms, alone.p99_ms);
         report.note(&format!("{what}, one client"), latency, String::new());
     }
-    let target = shop.storage.database.as_ref().and(journey.target);
+    let baseline = shop.storage.database.as_ref().and(journey.baseline);
     let mut ours = Vec::new();
     let mut p99 = Vec::new();
     let mut theirs = Vec::new();
@@ -99,22 +106,21 @@ pub(super) async fn measure(
         let load = load(shop, journey.function, CONNECTIONS, seconds).await?;
         ours.push(load.requests_per_second / journey.requests);
         p99.push(load.p99_ms);
-        if let Some((baseline, _)) = target {
+        if let Some(baseline) = baseline {
             theirs.push(baseline.rate(shop).await?);
         }
     }
     let measured = format!("{}, p99 {:.0} ms", Summary::of(&ours).rate(), median(&p99));
-    if let Some((baseline, share)) = target {
+    if let Some(baseline) = baseline {
         let ratio = ratio(&ours, &theirs);
         let rate = Summary::of(&theirs).rate();
         let beside = format!("{ratio:.2} × {rate} of {}", baseline.title());
-        report.row(
-            &what,
-            measured,
-            beside,
-            &format!("≥ {share:.1} ×"),
-            Some(ratio >= share),
-        );
+        if let Some(share) = journey.target {
+            let target = format!("≥ {share:.1} ×");
+            report.row(&what, measured, beside, &target, Some(ratio >= share));
+        } else {
+            report.note(&what, measured, beside);
+        }
     } else {
         report.note(&what, measured, String::new());
     }

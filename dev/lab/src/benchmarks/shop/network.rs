@@ -138,12 +138,13 @@ pub(super) struct Rounds {
 }
 
 impl Rounds {
+    /// Adds a round, and returns the number of its requests.
     pub(super) fn measure(
         &mut self,
         shop: &Shop<'_>,
         servers: &[Server],
         traffic: &Traffic,
-    ) -> anyhow::Result<()> {
+    ) -> anyhow::Result<f64> {
         let postgres = shop.bench.postgres.pid().context("PostgreSQL has ended")?;
         let in_servers = || -> f64 { servers.iter().map(|server| cpu::of(server.pid()).own).sum() };
         cpu::settle();
@@ -160,7 +161,7 @@ impl Rounds {
         self.p99_ms
             .push(loads.iter().map(|load| load.p99_ms).fold(0.0, f64::max));
         self.errors += loads.iter().map(|load| load.errors).sum::<u64>();
-        Ok(())
+        Ok(requests)
     }
 
     pub(super) fn cpu_us(&self) -> f64 {

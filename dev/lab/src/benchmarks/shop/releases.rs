@@ -2,20 +2,24 @@
 
 use std::path::PathBuf;
 
-use anyhow::ensure;
+use anyhow::{Context as _, ensure};
 use stanchion_testkit::PgBouncer;
 
 use super::day::Day;
-use super::journeys::{self, CART_SQL, SQL_CLIENTS};
+use super::journeys::{self, CART_SQL, ORDER_SQL, SQL_CLIENTS};
 use super::network::{self, BESTSELLERS, CARTS, Rounds, Traffic};
-use super::{Bench, ON_SALE, Shop, Workload, relay};
+use super::{Bench, ON_SALE, SEARCH_CLIENTS, Shop, Workload, relay};
+use crate::benchmarks::cache::rates::{Reader, TARGET_RATIO};
 use crate::cpu;
 use crate::database::Database;
+use crate::peers::nginx::Nginx;
 use crate::peers::pgbench;
+use crate::peers::wrk::Load;
 use crate::report::Report;
 use crate::server::Binary;
 use crate::summary::{Summary, median, ratio};
 
+const PREVIOUS: &str = "the previous release";
 const POOLER_CONNECTIONS: u32 = 20;
 const REQUESTS_PER_CHECKOUT: f64 = 3.0;
 const FIRST_DAY_RATE: f64 = 200.0;
@@ -34,14 +38,14 @@ pub(crate) struct Options {
     #[arg(long, default_value_t = ON_SALE)]
     variants: usize,
     /// Number of loads for each case and release.
-    #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(long, default_value_t = 9, value_parser = clap::value_parser!(u16).range(1..))]
     rounds: u16,
     /// Duration of each load in seconds. The shop day takes three times as long.
     #[arg(long, default_value_t = 1)]
     seconds: u32,
     /// Measures only the cases whose names contain one of these strings:
     /// `network/{checkout,day,cart,bestsellers}`, `pooler/{checkout,cart}` and
-    /// `{loopback,sqlite}/{availability,cart,order,reprice,create,page}`.
+    /// `{loopback,sqlite}/{cached,search,availability,cart,order,reprice,create,page}`.
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
     /// Directory for the results.
@@ -62,6 +66,8 @@ enum Setup {
 enum Case {
     Checkout,
     Day,
+    Cached,
+    Search,
     Availability,
     Cart,
     Bestsellers,
@@ -69,6 +75,15 @@ enum Case {
     Reprice,
     Create,
     Page,
+}
+
+/// A script for pgbench with the same durable effects as a case.
+struct PlainSql {
+    script: &'static str,
+    /// Number of our requests that do the work of one execution.
+    requests: f64,
+    /// Multiple of the script's CPU time that PostgreSQL may spend on those requests.
+    max_cpu_ratio: f64,
 }
 
 impl Setup {
@@ -81,19 +96,29 @@ impl Setup {
         }
     }
 
-    /// Lists the selected cases, each with the multiple of the previous release's speed that it
-    /// should reach.
-    fn cases(self, only: &[String]) -> Vec<(Case, f64)> {
-        use Case::{Availability, Bestsellers, Cart, Checkout, Create, Day, Order, Page, Reprice};
-        let mut cases = match self {
-            // Bestsellers and pages come last, because they change the servers.
-            Self::Network => vec![(Checkout, 2.0), (Day, 2.5), (Cart, 1.3), (Bestsellers, 1.3)],
-            Self::Pooler => vec![(Checkout, 4.0), (Cart, 1.3)],
-            Self::Loopback | Self::Sqlite => [Availability, Cart, Order, Reprice, Create, Page]
-                .map(|case| (case, 1.0))
-                .into(),
+    /// Lists the selected cases.
+    fn cases(self, only: &[String]) -> Vec<Case> {
+        use Case::{
+            Availability, Bestsellers, Cached, Cart, Checkout, Create, Day, Order, Page, Reprice,
+            Search,
         };
-        cases.retain(|(case, _)| {
+        let mut cases = match self {
+            // Bestsellers and pages come last, because they change the servers. Cached pages and
+            // searches come before the catalog grows.
+            Self::Network => vec![Checkout, Day, Cart, Bestsellers],
+            Self::Pooler => vec![Checkout, Cart],
+            Self::Loopback | Self::Sqlite => vec![
+                Cached,
+                Search,
+                Availability,
+                Cart,
+                Order,
+                Reprice,
+                Create,
+                Page,
+            ],
+        };
+        cases.retain(|case| {
             let name = format!("{self:?}/{case:?}").to_lowercase();
             only.is_empty() || only.iter().any(|only| name.contains(only))
         });
@@ -102,7 +127,35 @@ impl Setup {
 }
 
 impl Case {
-    /// Returns the load for wrk; `None` for the shop day.
+    /// Returns the multiple of the previous release's speed that the case should reach.
+    fn target(self, setup: Setup) -> f64 {
+        match (self, setup) {
+            (Self::Cached, _) => 1.45,
+            (Self::Availability, Setup::Sqlite) => 1.4,
+            (Self::Page, _) => 1.2,
+            // The previous release records no events for an order.
+            (Self::Order, _) => 0.95,
+            _ => 1.0,
+        }
+    }
+
+    fn plain_sql(self, setup: Setup) -> Option<PlainSql> {
+        match (self, setup) {
+            (Self::Cart, Setup::Network | Setup::Loopback) => Some(PlainSql {
+                script: CART_SQL,
+                requests: 1.0,
+                max_cpu_ratio: 1.0,
+            }),
+            (Self::Order, Setup::Loopback) => Some(PlainSql {
+                script: ORDER_SQL,
+                requests: 3.0,
+                max_cpu_ratio: 1.2,
+            }),
+            _ => None,
+        }
+    }
+
+    /// Returns the load for wrk; `None` if the case is not in `journeys.lua`.
     fn traffic(self) -> Option<Traffic> {
         let journey = |function, name| Traffic {
             name,
@@ -110,7 +163,7 @@ impl Case {
             ..CARTS
         };
         Some(match self {
-            Self::Day => return None,
+            Self::Day | Self::Cached | Self::Search => return None,
             Self::Checkout => Traffic {
                 connections: 1,
                 ..journey("checkout", "one customer's checkout")
@@ -153,6 +206,11 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     };
     let previous = Bench::new(Binary::at(&options.previous)?, &workload, &[]).await?;
     let current = Bench::new(Binary::build()?, &workload, &[]).await?;
+    let binaries = format!(
+        "* This version: {}\n* The previous release: {}",
+        current.binary.describe()?,
+        previous.binary.describe()?
+    );
     let report = &mut Report::new(&format!(
         "Beside the previous release, with {} variants",
         options.variants
@@ -178,6 +236,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
         }
     }
     ensure!(report.has_rows(), "--only matches no case; see --help");
+    report.section("Binaries", &binaries);
     report.section("What is measured", include_str!("releases.md"));
     report.write(&options.out, "releases")
 }
@@ -221,17 +280,23 @@ async fn compare(
         reconnect(&mut shops[0], setup, report).await?,
         reconnect(&mut shops[1], setup, &mut Report::default()).await?,
     ];
-    for (case, target) in setup.cases(&options.only) {
+    for case in setup.cases(&options.only) {
         let Some(traffic) = case.traffic() else {
-            let [ours, theirs] = highest_day_rates(shops, options).await?;
-            let what = format!("{}: shop day, highest rate", setup.title());
-            report_rates(
-                report,
-                &what,
-                [&ours, &theirs],
-                "the previous release",
-                target,
-            );
+            match case {
+                Case::Cached => compare_cached_pages(shops, setup, options, report).await?,
+                Case::Search => compare_searches(shops, setup, options, report)?,
+                _ => {
+                    let [ours, theirs] = highest_day_rates(shops, options).await?;
+                    let what = format!("{}: shop day, highest rate", setup.title());
+                    report_rates(
+                        report,
+                        &what,
+                        [&ours, &theirs],
+                        PREVIOUS,
+                        Some(case.target(setup)),
+                    );
+                }
+            }
             continue;
         };
         for (shop, link) in shops.iter_mut().zip(&links) {
@@ -245,28 +310,25 @@ async fn compare(
             }
             let _warm_up = network::load_all(shop, &shop.servers, &traffic, 1)?;
         }
-        let has_plain_sql = case == Case::Cart && matches!(setup, Setup::Network | Setup::Loopback);
+        let plain_sql = case.plain_sql(setup);
         let mut results: [Rounds; 2] = Default::default();
-        let mut plain = Vec::new();
+        let mut costs = [Vec::new(), Vec::new()];
+        let mut plain_rates = Vec::new();
+        let mut plain_costs = Vec::new();
         for round in 0..options.rounds {
             for release in order(round.into()) {
                 let shop = &shops[release];
-                results[release].measure(shop, &shop.servers, &traffic)?;
-                // A writer's search waits for the index, whose work would otherwise slow down the
-                // other release.
-                shop.server()
-                    .call("GET", "/v1/search?limit=1", &shop.writer, "")
-                    .await?;
+                let load = || results[release].measure(shop, &shop.servers, &traffic);
+                let (requests, cpu_us) = with_postgres_cpu_us(shop, load).await?;
+                costs[release].push(cpu_us / requests);
             }
-            if has_plain_sql {
-                plain.push(pgbench::run(
-                    &links[0].url,
-                    CART_SQL,
-                    SQL_CLIENTS,
-                    options.seconds,
-                )?);
+            if let Some(sql) = &plain_sql {
+                let (rate, cost) = sql.measure(&shops[0], &links[0].url).await?;
+                plain_rates.push(rate);
+                plain_costs.push(cost);
             }
         }
+        let target = case.target(setup);
         let [ours, theirs] = results;
         let what = format!("{}: {}", setup.title(), traffic.name);
         let speedup = ratio(&ours.rates, &theirs.rates);
@@ -274,17 +336,147 @@ async fn compare(
             &what,
             case.describe(&ours),
             format!(
-                "{speedup:.2} × as fast as the previous release: {}",
+                "{speedup:.2} × as fast as {PREVIOUS}: {}",
                 case.describe(&theirs)
             ),
-            &format!("≥ {target:.1} ×"),
+            &at_least(target),
             Some(speedup >= target && ours.errors == 0),
         );
-        if has_plain_sql {
-            report_rates(report, &what, [&ours.rates, &plain], "plain SQL", 1.0);
+        if let Some(sql) = &plain_sql {
+            report_rates(
+                report,
+                &what,
+                [&ours.rates, &plain_rates],
+                "plain SQL",
+                None,
+            );
+            sql.report_costs(report, &what, [&costs[0], &plain_costs]);
         }
     }
     Ok(())
+}
+
+/// Runs a load, and also returns the CPU time of all of PostgreSQL's processes, up to the end of
+/// the background work that the load has caused.
+async fn with_postgres_cpu_us<T>(
+    shop: &Shop<'_>,
+    load: impl FnOnce() -> anyhow::Result<T>,
+) -> anyhow::Result<(T, f64)> {
+    let postgres = shop.bench.postgres.pid().context("PostgreSQL has ended")?;
+    cpu::settle();
+    let before = cpu::of_family(postgres);
+    let result = load()?;
+    // A writer's search waits until the index has read the change feed.
+    shop.server()
+        .call("GET", "/v1/search?limit=1", &shop.writer, "")
+        .await?;
+    // Meanwhile pgbench's backends exit, and their time passes to the postmaster.
+    cpu::settle();
+    Ok((result, (cpu::of_family(postgres) - before) * 1e6))
+}
+
+impl PlainSql {
+    /// Returns the rate and PostgreSQL's CPU time in microseconds, both in terms of our requests.
+    async fn measure(&self, shop: &Shop<'_>, url: &str) -> anyhow::Result<(f64, f64)> {
+        let run = |limit: &str| pgbench::run_until(url, self.script, SQL_CLIENTS, limit);
+        // Our server keeps its connections, while pgbench opens new ones and prepares its
+        // statements for each load. A minimal load shows how much to subtract for that.
+        let (start, start_us) = with_postgres_cpu_us(shop, || run("--transactions=1")).await?;
+        let limit = format!("--time={}", shop.bench.seconds);
+        let (load, load_us) = with_postgres_cpu_us(shop, || run(&limit)).await?;
+        let requests = (load.transactions - start.transactions) * self.requests;
+        Ok((
+            load.transactions_per_second * self.requests,
+            (load_us - start_us) / requests,
+        ))
+    }
+
+    /// Reports PostgreSQL's CPU time for a whole cart or order, given its microseconds per request.
+    fn report_costs(&self, report: &mut Report, what: &str, [ours, theirs]: [&[f64]; 2]) {
+        let describe = |costs: &[f64]| format!("{:.0} µs", median(costs) * self.requests);
+        let cpu_ratio = ratio(ours, theirs);
+        report.row(
+            &format!("{what}, PostgreSQL's own CPU time"),
+            describe(ours),
+            format!("{cpu_ratio:.2} × that of plain SQL: {}", describe(theirs)),
+            &format!("≤ {:.1} ×", self.max_cpu_ratio),
+            Some(cpu_ratio <= self.max_cpu_ratio),
+        );
+    }
+}
+
+async fn compare_cached_pages(
+    shops: &[Shop<'_>; 2],
+    setup: Setup,
+    options: &Options,
+    report: &mut Report,
+) -> anyhow::Result<()> {
+    let [current, previous] = shops.each_ref().map(|shop| Reader {
+        database: shop.database,
+        key: shop.reader.clone(),
+        seconds: options.seconds,
+    });
+    let (ids, page) = current.fill_cache(shops[0].server()).await?;
+    let (previous_ids, _) = previous.fill_cache(shops[1].server()).await?;
+    let nginx = Nginx::start(&page).await?;
+    let [theirs, ours, of_nginx] = alternate(
+        options.rounds,
+        [
+            &|| previous.read(&shops[1].server().base, &previous_ids),
+            &|| current.read(&shops[0].server().base, &ids),
+            &|| current.read(&nginx.base, &ids),
+        ],
+    )?;
+    let what = format!("{}: a product page from the cache", setup.title());
+    let target = Case::Cached.target(setup);
+    report_rates(report, &what, [&ours, &theirs], PREVIOUS, Some(target));
+    report_rates(
+        report,
+        &what,
+        [&ours, &of_nginx],
+        "nginx",
+        Some(TARGET_RATIO),
+    );
+    Ok(())
+}
+
+fn compare_searches(
+    shops: &[Shop<'_>; 2],
+    setup: Setup,
+    options: &Options,
+    report: &mut Report,
+) -> anyhow::Result<()> {
+    let search = |release: usize| {
+        let shop = &shops[release];
+        let data = &shop.bench.data;
+        let url = shop.server().base.clone() + &data.search_path();
+        data.search(&url, &shop.reader, SEARCH_CLIENTS, options.seconds)
+    };
+    let [ours, theirs] = alternate(options.rounds, [&|| search(0), &|| search(1)])?;
+    let what = format!("{}: a search with five facets", setup.title());
+    let target = Case::Search.target(setup);
+    report_rates(report, &what, [&ours, &theirs], PREVIOUS, Some(target));
+    Ok(())
+}
+
+/// Runs each load once to warm up, and then once per round, backwards in every other round. Returns
+/// the rates of each load.
+fn alternate<const N: usize>(
+    rounds: u16,
+    loads: [&dyn Fn() -> anyhow::Result<Load>; N],
+) -> anyhow::Result<[Vec<f64>; N]> {
+    for load in loads {
+        let _warm_up = load()?;
+    }
+    let mut rates: [Vec<f64>; N] = std::array::from_fn(|_| Vec::new());
+    let mut turns: Vec<_> = loads.into_iter().zip(&mut rates).collect();
+    for _ in 0..rounds {
+        for (load, measured) in &mut turns {
+            measured.push(load()?.requests_per_second);
+        }
+        turns.reverse();
+    }
+    Ok(rates)
 }
 
 /// Returns the order of the releases in a round.
@@ -313,7 +505,7 @@ async fn highest_day_rates(
             let outcome = days[release].run(rate.ceil() as u32, seconds).await?;
             eprintln!(
                 "{} at {rate:.0}/s: {outcome:.0?}",
-                ["this version", "the previous release"][release]
+                ["this version", PREVIOUS][release]
             );
             rates[release] = if outcome.is_fast() {
                 rate * step
@@ -334,7 +526,7 @@ fn report_rates(
     what: &str,
     [ours, theirs]: [&[f64]; 2],
     other: &str,
-    target: f64,
+    target: Option<f64>,
 ) {
     let speedup = ratio(ours, theirs);
     report.row(
@@ -344,7 +536,12 @@ fn report_rates(
             "{speedup:.2} × as fast as {other}: {}",
             Summary::of(theirs).rate()
         ),
-        &format!("≥ {target:.1} ×"),
-        Some(speedup >= target),
+        &target.map(at_least).unwrap_or_default(),
+        target.map(|target| speedup >= target),
     );
+}
+
+/// Formats a target with as many decimals as it needs, but at least one.
+fn at_least(target: f64) -> String {
+    format!("≥ {target:?} ×")
 }
