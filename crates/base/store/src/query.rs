@@ -16,7 +16,7 @@ use rusqlite::types::{FromSql, Value, ValueRef};
 use rusqlite::{Connection, Rows};
 use stanchion_kernel::Timestamp;
 
-use crate::postgres::{Decode, Interval, Parameter, PgQuery, PgRow, query};
+use crate::postgres::{Decode, Executor, Interval, Parameter, PgQuery, PgRow, Pipeline, query};
 use crate::statement::Texts;
 use crate::{Backend, Reserved, Store, StoreError, StoredTime, Tx, TxKind};
 
@@ -230,6 +230,51 @@ impl Query {
         }
     }
 
+    /// Like [`Query::read`] for many statements, which share one round trip. Returns the rows of
+    /// each.
+    pub async fn read_all<T: Send + 'static>(
+        queries: Vec<Self>,
+        store: &Store,
+        convert: Convert<T>,
+    ) -> Result<Vec<Vec<T>>, StoreError> {
+        let Some(first) = queries.first() else {
+            return Ok(Vec::new());
+        };
+        let name = first.name;
+        let backend = first.backend(store);
+        match backend {
+            Backend::Sqlite(sqlite) => {
+                let read = all_on_sqlite(queries, store, convert);
+                sqlite.read(name, read).await
+            }
+            Backend::Postgres(postgres) => all_on_postgres(queries, postgres.pool(), convert).await,
+        }
+    }
+
+    /// Like [`Query::run_in`] for many statements, which run in order and share one round trip.
+    /// Returns the rows of each.
+    pub async fn run_all_in<T: Send + 'static>(
+        queries: Vec<Self>,
+        tx: &mut Tx,
+        convert: Convert<T>,
+    ) -> Result<Vec<Vec<T>>, StoreError> {
+        let Some(first) = queries.first() else {
+            return Ok(Vec::new());
+        };
+        let name = first.name;
+        let store = tx.store().clone();
+        match (tx.kind(), store.backend()) {
+            (TxKind::Sqlite(tx, _), Backend::Sqlite(sqlite)) => {
+                let step = tx.run(all_on_sqlite(queries, &store, convert));
+                sqlite.timed(name, step).await
+            }
+            (TxKind::Postgres(tx), Backend::Postgres(_)) => {
+                all_on_postgres(queries, tx, convert).await
+            }
+            _ => unreachable!("a transaction runs on the database of its store"),
+        }
+    }
+
     fn backend(&self, store: &Store) -> Backend {
         let backend = store.backend();
         self.reserved
@@ -263,6 +308,35 @@ impl Query {
             convert_sqlite(statement.raw_query(), convert)
         }
     }
+}
+
+async fn all_on_postgres<T>(
+    queries: Vec<Query>,
+    mut executor: impl Executor,
+    convert: Convert<T>,
+) -> Result<Vec<Vec<T>>, StoreError> {
+    let mut pipeline = Pipeline::new();
+    let slots: Vec<_> = queries
+        .into_iter()
+        .map(|query| pipeline.add(query.into_postgres()))
+        .collect();
+    let mut responses = executor.send(pipeline).await?;
+    slots
+        .into_iter()
+        .map(|slot| convert_all(&responses.all(slot)?, convert))
+        .collect()
+}
+
+fn all_on_sqlite<T>(
+    queries: Vec<Query>,
+    store: &Store,
+    convert: Convert<T>,
+) -> impl FnOnce(&Connection) -> Result<Vec<Vec<T>>, StoreError> + use<T> {
+    let steps: Vec<_> = queries
+        .into_iter()
+        .map(|query| query.on_sqlite(store, convert))
+        .collect();
+    move |connection| steps.into_iter().map(|step| step(connection)).collect()
 }
 
 /// Converts all rows of a statement on SQLite.

@@ -26,44 +26,56 @@ const REPLACE: &str = "INSERT INTO stanchion_stock.last_counts AS c (sku, epoch,
 pub type CountTimes = BTreeMap<String, Timestamp>;
 
 impl Stock {
-    /// Reads when a SKU was last counted at each location, ignoring counts under its previous SKUs.
-    /// The transaction must have locked the row.
-    ///
-    /// # Errors
-    /// Errors of the database.
-    pub async fn count_times(&self, row: &StockRow, tx: &mut Tx) -> Result<CountTimes, StoreError> {
-        let query = Query::new("stock_count_times", READ)
-            .bind(row.sku.clone())
-            .bind(row.epoch);
-        Ok(query.run_in(tx, read_time).await?.into_iter().collect())
-    }
-
-    /// Overwrites when a SKU was last counted at these locations, even with earlier times, for
-    /// example to undo a count. Returns the previous times. The transaction must have locked the
-    /// row.
+    /// Overwrites when SKUs were last counted at the given locations, even with earlier times, for
+    /// example to undo a count. Returns the previous times of each. The transaction must have
+    /// locked the rows.
     ///
     /// # Errors
     /// Errors of the database.
     pub async fn replace_count_times(
         &self,
-        row: &StockRow,
-        times: &CountTimes,
+        changes: &[(&StockRow, &CountTimes)],
         tx: &mut Tx,
-    ) -> Result<CountTimes, StoreError> {
-        let current = self.count_times(row, tx).await?;
-        let mut replaced = CountTimes::new();
-        for (location, time) in times {
-            let query = Query::new("stock_count_times", REPLACE)
+    ) -> Result<Vec<CountTimes>, StoreError> {
+        let rows: Vec<_> = changes.iter().map(|(row, _)| *row).collect();
+        let stored = read(&rows, tx).await?;
+        let mut writes = Vec::new();
+        let mut previous = Vec::new();
+        for (&(row, times), current) in changes.iter().zip(stored) {
+            let mut replaced = CountTimes::new();
+            for (location, time) in times {
+                let write = Query::new("stock_count_times", REPLACE)
+                    .bind(row.sku.clone())
+                    .bind(row.epoch)
+                    .bind(location.clone())
+                    .bind_duration(time.since(Timestamp::default()));
+                writes.push(write);
+                let before = current.get(location).copied().unwrap_or_default();
+                replaced.insert(location.clone(), before);
+            }
+            previous.push(replaced);
+        }
+        Query::run_all_in(writes, tx, |_| Ok(())).await?;
+        Ok(previous)
+    }
+}
+
+/// Reads when each SKU was last counted at each location, ignoring counts under its previous SKUs.
+/// The transaction must have locked the rows.
+pub(crate) async fn read(rows: &[&StockRow], tx: &mut Tx) -> Result<Vec<CountTimes>, StoreError> {
+    let queries = rows
+        .iter()
+        .map(|row| {
+            Query::new("stock_count_times", READ)
                 .bind(row.sku.clone())
                 .bind(row.epoch)
-                .bind(location.clone())
-                .bind_duration(time.since(Timestamp::default()));
-            query.run_in(tx, |_| Ok(())).await?;
-            let before = current.get(location).copied().unwrap_or_default();
-            replaced.insert(location.clone(), before);
-        }
-        Ok(replaced)
-    }
+        })
+        .collect();
+    let found = Query::run_all_in(queries, tx, read_time).await?;
+    Ok(found
+        .into_iter()
+        .map(|times| times.into_iter().collect())
+        .collect())
 }
 
 fn read_time(row: &Row<'_>) -> Result<(String, Timestamp), StoreError> {

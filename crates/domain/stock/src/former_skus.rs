@@ -34,62 +34,64 @@ pub(crate) const TAKE_DELETED: &str = "DELETE FROM stanchion_stock.deleted_skus 
     RETURNING sku, epoch, last_version, CAST($2 AS text) AS present_sku,
         coalesce((SELECT s.epoch FROM stanchion_stock.stock AS s WHERE s.sku = $2), 0) AS present_epoch";
 
-impl Stock {
-    /// Records which stock belonged to a deleted variant, so that [`Stock::restore`] can find it.
-    /// `before` is the row returned by the [`Stock::rename`] call that wrote off its units.
-    ///
-    /// # Errors
-    /// Errors of the database.
-    pub async fn note_deleted(
-        &self,
-        variant_id: Uuid,
-        before: &StockRow,
-        tx: &mut Tx,
-    ) -> Result<(), StoreError> {
-        // The write-off comes after this version. No unit has moved in it, so late reports must not
-        // take it for a loss.
-        let note = Query::new("stock_note_deleted", NOTE_DELETED)
-            .bind(variant_id)
-            .bind(before.sku.clone())
-            .bind(before.epoch)
-            .bind(before.version);
-        note.run_in(tx, |_| Ok(())).await?;
-        Ok(())
-    }
+/// A variant whose stock [`Stock::write_off`] ends.
+#[derive(Clone, Debug)]
+pub struct DeletedVariant {
+    /// The id by which [`Stock::restore`] finds its stock again.
+    pub id: Uuid,
+    /// Its SKU.
+    pub sku: String,
+    /// The SKUs of its components, if it is a bundle. A wrong list only costs round trips.
+    pub components: Vec<String>,
+}
 
-    /// Reconnects a restored variant with its orders, sales and history. Its units are not
+impl Stock {
+    /// Reconnects restored variants with their orders, sales and history. Their units are not
     /// restored.
     ///
-    /// Call it in the transaction that restores the variant under `sku`. It does nothing unless the
-    /// deletion was recorded with [`Stock::note_deleted`].
+    /// Call it in the transaction that restores them, with the id and the current SKU of each. It
+    /// skips a variant whose deletion was not recorded by [`Stock::write_off`].
     ///
     /// # Errors
     /// Errors of the database.
-    pub async fn restore(
-        &self,
-        variant_id: Uuid,
-        sku: &str,
-        tx: &mut Tx,
-    ) -> Result<(), StoreError> {
-        let take = Query::new("stock_restore", TAKE_DELETED)
-            .bind(variant_id)
-            .bind(sku.to_owned());
-        let Some(name) = take.run_in(tx, former_sku).await?.pop() else {
-            return Ok(());
-        };
-        let add = Query::new("stock_restore", ADD)
-            .bind(name.sku.clone())
-            .bind(name.epoch)
-            .bind(name.last_version);
-        add.run_in(tx, |_| Ok(())).await?;
-        let redirect = Query::new("stock_restore", REDIRECT)
-            .bind(name.present_sku)
-            .bind(name.present_epoch)
-            .bind(name.sku)
-            .bind(name.epoch);
-        redirect.run_in(tx, |_| Ok(())).await?;
+    pub async fn restore(&self, variants: &[(Uuid, &str)], tx: &mut Tx) -> Result<(), StoreError> {
+        let takes = variants
+            .iter()
+            .map(|&(id, sku)| {
+                Query::new("stock_restore", TAKE_DELETED)
+                    .bind(id)
+                    .bind(sku.to_owned())
+            })
+            .collect();
+        let names = Query::run_all_in(takes, tx, former_sku).await?;
+        let mut writes = Vec::new();
+        for name in names.into_iter().flatten() {
+            let add = Query::new("stock_restore", ADD)
+                .bind(name.sku.clone())
+                .bind(name.epoch)
+                .bind(name.last_version);
+            let redirect = Query::new("stock_restore", REDIRECT)
+                .bind(name.present_sku)
+                .bind(name.present_epoch)
+                .bind(name.sku)
+                .bind(name.epoch);
+            writes.extend([add, redirect]);
+        }
+        Query::run_all_in(writes, tx, |_| Ok(())).await?;
         Ok(())
     }
+}
+
+/// Returns the statement that records which stock belonged to a deleted variant. `before` is its
+/// row before the write-off.
+pub(crate) fn note_deleted(variant_id: Uuid, before: &StockRow) -> Query {
+    // The write-off comes after this version. No unit has moved in it, so late reports must not
+    // take it for a loss.
+    Query::new("stock_note_deleted", NOTE_DELETED)
+        .bind(variant_id)
+        .bind(before.sku.clone())
+        .bind(before.epoch)
+        .bind(before.version)
 }
 
 pub(crate) async fn of(store: &Store, sku: &str) -> Result<Vec<FormerSku>, StoreError> {

@@ -46,42 +46,49 @@ pub struct LaterMovements {
     pub new_limits: i64,
 }
 
+/// The part of a SKU's ledger that [`LaterMovements`] summarizes.
+#[derive(Clone, Debug)]
+pub struct LedgerTail<'a> {
+    /// The SKU.
+    pub sku: &'a str,
+    /// The version after which the part begins.
+    pub version: i64,
+    /// The codes of the locations whose counts matter.
+    pub locations: Vec<&'a str>,
+}
+
 impl LaterMovements {
-    /// Summarizes a SKU's movements after `version`, without taking a lock.
+    /// Returns a summary for each of the `tails`, without taking a lock.
     ///
     /// # Errors
     /// Errors of the database.
-    pub async fn read(
-        store: &Store,
-        sku: &str,
-        version: i64,
-        locations: &[&str],
-    ) -> Result<Self, StoreError> {
-        let mut rows = query(sku, version, locations).read(store, convert).await?;
-        Ok(rows.pop().unwrap_or_default())
+    pub async fn read(store: &Store, tails: &[LedgerTail<'_>]) -> Result<Vec<Self>, StoreError> {
+        let rows = Query::read_all(queries(tails), store, convert).await?;
+        Ok(rows.into_iter().flatten().collect())
     }
 
-    /// Like [`LaterMovements::read`], in a transaction. The result stays valid while that
-    /// transaction holds the lock on the SKU's row.
+    /// Like [`LaterMovements::read`], in a transaction. A summary stays valid while that
+    /// transaction holds the lock on its SKU's row.
     ///
     /// # Errors
     /// Errors of the database.
-    pub async fn read_in(
-        tx: &mut Tx,
-        sku: &str,
-        version: i64,
-        locations: &[&str],
-    ) -> Result<Self, StoreError> {
-        let mut rows = query(sku, version, locations).run_in(tx, convert).await?;
-        Ok(rows.pop().unwrap_or_default())
+    pub async fn read_in(tx: &mut Tx, tails: &[LedgerTail<'_>]) -> Result<Vec<Self>, StoreError> {
+        let rows = Query::run_all_in(queries(tails), tx, convert).await?;
+        Ok(rows.into_iter().flatten().collect())
     }
 }
 
-fn query(sku: &str, version: i64, locations: &[&str]) -> Query {
-    Query::new("stock_later_movements", LATER)
-        .bind(sku.to_owned())
-        .bind(version)
-        .bind(json!(locations).to_string())
+/// Each query is an aggregate, and so returns exactly one row.
+fn queries(tails: &[LedgerTail<'_>]) -> Vec<Query> {
+    tails
+        .iter()
+        .map(|tail| {
+            Query::new("stock_later_movements", LATER)
+                .bind(tail.sku.to_owned())
+                .bind(tail.version)
+                .bind(json!(tail.locations).to_string())
+        })
+        .collect()
 }
 
 fn convert(row: &Row<'_>) -> Result<LaterMovements, StoreError> {

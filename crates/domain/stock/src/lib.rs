@@ -37,7 +37,8 @@ pub use config::{StockConfig, UncountedSkus};
 pub use count_times::CountTimes;
 pub use decide::{ORDER_TOPIC, QUANTITY_TOPIC, RESERVATION_TOPIC, SHORTAGE_TOPIC, TOPIC};
 pub use error::{Invalid, StockError};
-pub use later::LaterMovements;
+pub use former_skus::DeletedVariant;
+pub use later::{LaterMovements, LedgerTail};
 pub use locations::{LocationEdit, Locations, MAX_LOCATION_NAME};
 pub use model::{
     Allocation, BACKORDER, DEFAULT_LOCATION, FormerSku, HeldLine, LedgerEntry, Level, Line,

@@ -12,6 +12,7 @@ use stanchion_testkit::{
 };
 use stanchion_web::auth::Scope;
 
+use crate::shop::Shop;
 use crate::world::{Options, World, daily_quota, open, product};
 
 /// Requests before the measurement. PostgreSQL plans the first six executions on each connection,
@@ -344,4 +345,55 @@ async fn main_routes_need_few_round_trips_and_no_planning() {
 #[ignore = "needs PostgreSQL and PgBouncer"]
 async fn a_pooler_adds_at_most_one_round_trip() {
     check_main_routes(MeasuredServer::start(true).await).await;
+}
+
+/// Counts the round trips of the transactions and reads that have one of these parts in a
+/// statement.
+fn round_trips_with(proxy: &PostgresProxy, parts: &[&str]) -> usize {
+    let is_counted = |exchange: &Exchange| {
+        let mut statements = exchange.pipelines.iter().flatten();
+        statements.any(|sql| parts.iter().any(|part| sql.contains(part)))
+    };
+    proxy
+        .take_exchanges()
+        .into_iter()
+        .filter(is_counted)
+        .map(|exchange| exchange.pipelines.len())
+        .sum()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn deleting_and_restoring_a_product_needs_no_round_trip_for_each_variant() {
+    const VARIANTS: usize = 100;
+    let database = Postgres::shared().await.empty_database().await;
+    let proxy = PostgresProxy::start(database.url()).await;
+    let shop = Shop::new(World::over(proxy.url(), Options::default()).await).await;
+    // Each variant has another quantity, so that a batch cannot mix them up unnoticed.
+    let variant = |n: usize| {
+        json!({
+            "sku": format!("R{n}"), "options": {"Size": n.to_string()},
+            "regular_price": 100, "stock": {"on_hand": n},
+        })
+    };
+    let variants: Value = (1..=VARIANTS).map(variant).collect();
+    let rug = json!({"name": "Rug", "currency": "EUR", "variants": variants});
+    let path = format!("/v1/products/{}", id_of(&shop.create_product(rug).await));
+
+    proxy.take_exchanges();
+    assert_eq!(shop.overwrite(Method::DELETE, &path).status().await, 204);
+    let round_trips = round_trips_with(&proxy, &["deleted_skus"]);
+    assert!((1..VARIANTS).contains(&round_trips), "{round_trips}");
+
+    let deletion = shop.last_action().await;
+    let undo = json!({"type": "undo", "action_id": deletion["id"], "stock": true});
+    let restore = shop.run(json!({"operation": undo})).await;
+    assert_eq!(restore["skips"], json!([]));
+    // The plan reads each ledger outside of the transaction.
+    let round_trips = round_trips_with(&proxy, &["deleted_skus", "AS is_recounted"]);
+    assert!((1..VARIANTS).contains(&round_trips), "{round_trips}");
+    for n in [1, 2, 37, VARIANTS] {
+        assert_eq!(shop.get(&format!("/v1/stock/R{n}")).await["on_hand"], n);
+    }
+    shop.assert_sound().await;
 }

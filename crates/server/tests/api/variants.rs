@@ -8,7 +8,7 @@ use stanchion_testkit::{
 use stanchion_web::auth::Scope;
 
 use crate::shop::Shop;
-use crate::world::{BULK_TIMEOUT, SOON, assert_problems, each, header, merged, product};
+use crate::world::{SOON, assert_problems, each, header, merged, product};
 
 on_both_databases! {
     a_page_has_the_enabled_variants_in_order
@@ -335,8 +335,6 @@ async fn a_product_can_have_2048_variants(shop: Shop) {
     assert_eq!(each(&first["items"], "/sku"), json!(["CAP", "L"]));
     let public = Value::from(shop.world.items("/v1/variants?limit=50").await);
     assert_eq!(each(&public, "/sku"), json!(["CAP", "L", "S"]));
-    // The stock of each variant is deleted with statements of its own.
-    let delete = shop.overwrite(Method::DELETE, RUG).timeout(BULK_TIMEOUT);
-    assert_eq!(delete.status().await, 204);
+    assert_eq!(shop.overwrite(Method::DELETE, RUG).status().await, 204);
     assert_eq!(shop.visit(&last).status().await, 404);
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::query::Row;
+use stanchion_store::query::{Query, Row};
 use stanchion_store::{Statement, StoreError, Tx};
 
 use super::FieldDiff;
@@ -124,19 +124,30 @@ impl Catalog {
         Ok(())
     }
 
-    /// Notes that this handle's action reverts a change of the stock. The caller must move the
+    /// Notes that this handle's action reverts changes of the stock. The caller must move the
     /// stock in the same transaction.
     ///
     /// # Errors
-    /// [`StoreError::Conflict`] if another undo has reverted it already.
-    pub async fn mark_stock_undone(&self, tx: &mut Tx, undo: &StockUndo) -> Result<(), StoreError> {
-        let mark = MARK_UNDONE
-            .query()
-            .bind(undo.action_id)
-            .bind(undo.change.product_id)
-            .bind(undo.change.sku.clone())
-            .bind(self.action.as_ref().map_or(Uuid::nil(), |action| action.id));
-        if mark.run_in(tx, |_| Ok(())).await?.is_empty() {
+    /// [`StoreError::Conflict`] if another undo has reverted one of them already.
+    pub async fn mark_stock_undone(
+        &self,
+        tx: &mut Tx,
+        undos: &[&StockUndo],
+    ) -> Result<(), StoreError> {
+        let undone_by = self.action.as_ref().map_or(Uuid::nil(), |action| action.id);
+        let marks = undos
+            .iter()
+            .map(|undo| {
+                MARK_UNDONE
+                    .query()
+                    .bind(undo.action_id)
+                    .bind(undo.change.product_id)
+                    .bind(undo.change.sku.clone())
+                    .bind(undone_by)
+            })
+            .collect();
+        let marked = Query::run_all_in(marks, tx, |_| Ok(())).await?;
+        if marked.iter().any(Vec::is_empty) {
             return Err(StoreError::Conflict("the change is already undone".into()));
         }
         Ok(())

@@ -14,7 +14,7 @@ use crate::decide::decide;
 use crate::error::{Invalid, StockError};
 use crate::locked_rows::LOCK_WAIT;
 use crate::model::{Outcome, Refusal, StockRow};
-use crate::request::{Configure, Count, check_reason};
+use crate::request::{Adjust, Configure, Count, check_reason};
 
 /// Number of counts that [`Stock::count`] applies in one transaction. Buyers of these SKUs have to
 /// wait until it commits.
@@ -197,8 +197,7 @@ impl Stock {
         self.command(action, None)
     }
 
-    /// Like [`Stock::configure`] for up to [`COUNT_CHUNK`] SKUs in a single batch. Returns a result
-    /// for each SKU.
+    /// Like [`Stock::configure`] for many SKUs in a single batch. Returns a result for each SKU.
     ///
     /// # Errors
     /// [`StockError::Invalid`] or [`StockError::Store`].
@@ -208,9 +207,34 @@ impl Stock {
         tx: &mut dyn Transaction,
     ) -> Result<Vec<Result<StockRow, StockError>>, StockError> {
         all.iter().try_for_each(Configure::check)?;
-        let commands = all
-            .into_iter()
-            .map(|configure| self.command(Action::Configure(configure), None));
+        let actions = all.into_iter().map(Action::Configure).collect();
+        self.change_all(actions, tx).await
+    }
+
+    /// Like [`Stock::adjust`] for many adjustments in a single batch, in their order. Returns a
+    /// result for each. Their idempotency keys are ignored.
+    ///
+    /// # Errors
+    /// [`StockError::Invalid`] or [`StockError::Store`].
+    pub async fn adjust_all(
+        &self,
+        all: Vec<Adjust>,
+        tx: &mut dyn Transaction,
+    ) -> Result<Vec<Result<StockRow, StockError>>, StockError> {
+        all.iter().try_for_each(Adjust::check)?;
+        let actions = all.into_iter().map(Action::Adjust).collect();
+        self.change_all(actions, tx).await
+    }
+
+    async fn change_all(
+        &self,
+        actions: Vec<Action>,
+        tx: &mut dyn Transaction,
+    ) -> Result<Vec<Result<StockRow, StockError>>, StockError> {
+        if actions.is_empty() {
+            return Ok(Vec::new());
+        }
+        let commands = actions.into_iter().map(|action| self.command(action, None));
         let batch = self.engine.batch(commands.collect::<Vec<_>>());
         let outcomes = self.engine.backend.decide(Some(tx), batch).await?;
         Ok(outcomes.into_iter().map(super::row).collect())

@@ -2,14 +2,17 @@
 //! product too.
 
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::{StoreError, Transaction};
+use stanchion_store::query::Query;
+use stanchion_store::{StoreError, Transaction, Tx};
 
-use super::{Stock, failure, row};
+use super::{RowChange, Stock, failure, row};
 use crate::backend::ReservationScan;
-use crate::command::{Action, Step};
+use crate::command::{Action, Command, Step};
+use crate::count_times::{self, CountTimes};
 use crate::error::{Invalid, StockError};
+use crate::former_skus::{DeletedVariant, note_deleted};
 use crate::model::{Line, Lines, MAX_COMPONENTS, Outcome, Refusal, Reservation, StockRow};
-use crate::request::check_sku;
+use crate::request::{Configure, check_sku};
 
 /// Number of unshipped orders that [`Stock::start_counting`] reads and changes at once.
 const ORDER_PAGE: u32 = 200;
@@ -159,6 +162,70 @@ impl Stock {
             }
         }
         Err(self.engine.busy())
+    }
+
+    /// Writes off the stock of deleted variants, as [`Stock::rename`] does without a new SKU, and
+    /// records it for [`Stock::restore`]. A bundle must come before its components.
+    ///
+    /// Returns the change of each variant's row. The number of round trips does not depend on the
+    /// number of variants.
+    ///
+    /// # Errors
+    /// As for [`Stock::rename`]. Roll back after an error, because other variants may already be
+    /// written off.
+    pub async fn write_off(
+        &self,
+        variants: &[DeletedVariant],
+        tx: &mut Tx,
+    ) -> Result<Vec<RowChange>, StockError> {
+        if variants.is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut commands = Vec::new();
+        for variant in variants {
+            check_sku(&variant.sku)?;
+            let end = Action::Rename {
+                from: variant.sku.clone(),
+                to: None,
+                bundles: Vec::new(),
+            };
+            commands.push(Command {
+                components: variant.components.clone(),
+                ..self.command(end, None)
+            });
+            let read = Action::Configure(Configure::nothing(&variant.sku));
+            commands.push(self.command(read, None));
+        }
+        let batch = self.engine.batch(commands);
+        let outcomes = self.engine.backend.decide(Some(tx), batch).await?;
+        let mut outcomes = outcomes.into_iter();
+        let mut notes = Vec::new();
+        let mut changes = Vec::new();
+        for variant in variants {
+            let rows = (outcomes.next(), outcomes.next());
+            let (before, after) =
+                if let (Some(Outcome::Changed(before)), Some(Outcome::Changed(after))) = rows {
+                    (before, after)
+                } else {
+                    // A call of its own explains a refusal, or finds a bundle's real components.
+                    let before = self.rename(&variant.sku, None, tx).await?;
+                    let read = Configure::nothing(&variant.sku);
+                    (before, self.configure(read, Some(tx)).await?)
+                };
+            notes.push(note_deleted(variant.id, &before));
+            changes.push(RowChange {
+                before,
+                after,
+                earlier_counts: CountTimes::new(),
+            });
+        }
+        Query::run_all_in(notes, tx, |_| Ok(())).await?;
+        let rows: Vec<_> = changes.iter().map(|change| &change.before).collect();
+        let counted = count_times::read(&rows, tx).await?;
+        for (change, times) in changes.iter_mut().zip(counted) {
+            change.earlier_counts = times;
+        }
+        Ok(changes)
     }
 }
 

@@ -273,10 +273,10 @@ impl Products {
                     let writes: Arc<[Write]> = Arc::from([Write::clone(write)]);
                     let stored = self.write_in(tx, &writes, write_off).await?;
                     bundles.extend(stored.ok_or_else(stale)?.bundles);
-                    for variant in restored_variants(write) {
-                        let stock = self.shop.stock();
-                        stock.restore(variant.id, &variant.fields.sku, tx).await?;
-                    }
+                    let restored: Vec<_> = restored_variants(write)
+                        .map(|variant| (variant.id, variant.fields.sku.as_str()))
+                        .collect();
+                    self.shop.stock().restore(&restored, tx).await?;
                     self.revert_write_offs(tx, planned).await?;
                     self.start_tracking(tx, write).await?;
                 }

@@ -84,8 +84,8 @@ impl Products {
         catalog.delete(tx, &product).await?;
         // A component cannot be deleted before its bundle.
         product.variants.sort_by_key(|variant| !is_bundle(variant));
-        for variant in &product.variants {
-            write_off.check(self.shop.write_off(tx, variant).await?)?;
+        for row in self.shop.write_off(tx, &product.variants).await? {
+            write_off.check(row)?;
         }
         Ok(product.variants)
     }

@@ -222,8 +222,8 @@ impl Products {
                     .await?;
             }
         }
-        for variant in &write.removed {
-            write_off.check(self.shop.write_off(tx, variant).await?)?;
+        for row in self.shop.write_off(tx, &write.removed).await? {
+            write_off.check(row)?;
         }
         for variant in &write.variants {
             if let Some(from) = variant.former_sku() {

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use stanchion_catalog::Variant;
 use stanchion_catalog::history::{FieldDiff, LedgerPosition, StockChange};
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_stock::{Configure, Count, CountTimes, Counted, RowChange, StockRow};
+use stanchion_stock::{Configure, Count, CountTimes, Counted, DeletedVariant, RowChange, StockRow};
 use stanchion_store::Tx;
 
 use super::Shop;
@@ -169,33 +169,38 @@ impl Shop {
         self.record(tx, &changes, |_| None).await
     }
 
-    /// Writes off the stock of a deleted variant, and returns its row as it was before.
+    /// Writes off the stock of deleted variants, and returns their rows as they were before.
     ///
     /// # Errors
-    /// Those of [`Stock::rename`](stanchion_stock::Stock::rename).
-    pub async fn write_off(&self, tx: &mut Tx, variant: &Variant) -> Result<StockRow, ShopError> {
-        let sku = &variant.fields.sku;
-        let before = self.stock.rename(sku, None, tx).await?;
-        self.stock.note_deleted(variant.id, &before, tx).await?;
-        // Most deleted variants have nothing to record, which saves reading their rows again.
-        if StockValues::of(&before) == StockValues::of(&StockRow::default()) {
-            return Ok(before);
-        }
-        let after = self
-            .stock
-            .configure(Configure::nothing(sku), Some(tx))
-            .await?;
-        let deleted_at = after.updated_at;
-        let rows = RowChange {
-            earlier_counts: self.stock.count_times(&before, tx).await?,
-            before,
-            after,
-        };
-        let change = describe(variant.product_id, &rows, Some(deleted_at));
-        self.catalog
-            .record_stock(tx, change.into_iter().collect())
-            .await?;
-        Ok(rows.before)
+    /// Those of [`Stock::write_off`](stanchion_stock::Stock::write_off).
+    pub async fn write_off(
+        &self,
+        tx: &mut Tx,
+        variants: &[Variant],
+    ) -> Result<Vec<StockRow>, ShopError> {
+        let deleted: Vec<_> = variants
+            .iter()
+            .map(|variant| DeletedVariant {
+                id: variant.id,
+                sku: variant.fields.sku.clone(),
+                components: variant
+                    .fields
+                    .components
+                    .iter()
+                    .map(|part| part.sku.clone())
+                    .collect(),
+            })
+            .collect();
+        let changes = self.stock.write_off(&deleted, tx).await?;
+        let described = variants
+            .iter()
+            .zip(&changes)
+            .filter_map(|(variant, rows)| {
+                describe(variant.product_id, rows, Some(rows.after.updated_at))
+            })
+            .collect();
+        self.catalog.record_stock(tx, described).await?;
+        Ok(changes.into_iter().map(|rows| rows.before).collect())
     }
 
     async fn record(

@@ -13,7 +13,7 @@
 //! stock again.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
-use std::slice;
+use std::iter::zip;
 
 use serde_json::json;
 use stanchion_catalog::history::{Batch, FieldDiff, Planned, StockChange, StockUndo};
@@ -22,7 +22,9 @@ use stanchion_shop::ShopError;
 use stanchion_shop::stock_history::{
     BACKORDER_LIMIT, CONFIRMED, ON_HAND, PREORDER, StockValues, describe,
 };
-use stanchion_stock::{Adjust, Configure, LaterMovements, RowChange, StockRow};
+use stanchion_stock::{
+    Adjust, Configure, LaterMovements, LedgerTail, RowChange, StockError, StockRow,
+};
 use stanchion_store::Tx;
 
 use crate::Products;
@@ -99,14 +101,13 @@ impl Products {
         let skus = undos.iter().map(|undo| undo.change.sku.clone()).collect();
         let rows = self.shop.stock().rows(skus).await?;
         let rows: HashMap<_, _> = rows.iter().map(|row| (&row.sku, row)).collect();
-        for undo in undos {
+        let tails: Vec<_> = undos.iter().map(|undo| ledger_tail(&undo.change)).collect();
+        let summaries = LaterMovements::read(&self.shop.host().store, &tails).await?;
+        for (undo, later) in zip(undos, summaries) {
             let change = &undo.change;
             let Some(row) = rows.get(&change.sku) else {
                 continue;
             };
-            let store = &self.shop.host().store;
-            let (version, shelves) = (change.position.version, counted_locations(change));
-            let later = LaterMovements::read(store, &change.sku, version, &shelves).await?;
             let exists = |code: &str| locations.iter().any(|location| location.code == code);
             let decision = decide(undo, row, later).and_then(|reversal| {
                 if differences(&change.fields).keys().all(|code| exists(code)) {
@@ -139,10 +140,7 @@ impl Products {
                 .lock_product(tx, planned.product_id)
                 .await?;
         }
-        for undo in undos {
-            self.revert_stock(tx, undo).await?;
-        }
-        Ok(())
+        self.revert_stock(tx, &undos).await
     }
 
     /// Brings back the stock of deleted variants. This comes after the step, which restores them.
@@ -151,61 +149,91 @@ impl Products {
         tx: &mut Tx,
         planned: &Planned,
     ) -> Result<(), ShopError> {
-        let catalog = self.shop.catalog();
-        for undo in planned
-            .stock
-            .iter()
-            .filter(|undo| undo.deleted_variant.is_some())
-        {
-            let sku = &undo.change.sku;
-            catalog.lock_skus(tx, &[sku], true).await?;
-            let owners = catalog.ids_of_skus_in(tx, slice::from_ref(sku)).await?;
-            if owners.get(sku) != Some(&planned.product_id) {
-                return Err(stale().into());
-            }
-            self.revert_stock(tx, undo).await?;
+        let mut undos: Vec<_> = planned.stock.iter().collect();
+        undos.retain(|undo| undo.deleted_variant.is_some());
+        if undos.is_empty() {
+            return Ok(());
         }
-        Ok(())
+        let catalog = self.shop.catalog();
+        let skus: Vec<_> = undos.iter().map(|undo| undo.change.sku.clone()).collect();
+        let to_lock: Vec<_> = skus.iter().map(String::as_str).collect();
+        catalog.lock_skus(tx, &to_lock, true).await?;
+        let owners = catalog.ids_of_skus_in(tx, &skus).await?;
+        if skus
+            .iter()
+            .any(|sku| owners.get(sku) != Some(&planned.product_id))
+        {
+            return Err(stale().into());
+        }
+        self.revert_stock(tx, &undos).await
     }
 
-    async fn revert_stock(&self, tx: &mut Tx, undo: &StockUndo) -> Result<(), ShopError> {
+    /// Reverts the stock of distinct SKUs. Each step is one batch for all of them, because a
+    /// product can have thousands.
+    async fn revert_stock(&self, tx: &mut Tx, undos: &[&StockUndo]) -> Result<(), ShopError> {
         let catalog = self.shop.catalog();
         let stock = self.shop.stock();
-        let change = &undo.change;
-        let sku = &change.sku;
-        let before = stock.configure(Configure::nothing(sku), Some(tx)).await?;
-        let shelves = counted_locations(change);
-        let later = LaterMovements::read_in(tx, sku, change.position.version, &shelves).await?;
-        let reversal = decide(undo, &before, later).map_err(|_| stale())?;
-        catalog.mark_stock_undone(tx, undo).await?;
-        let mut corrections: Vec<_> = differences(&change.fields).into_iter().collect();
-        // The other order could announce a shortage that never exists.
-        corrections.sort_by_key(|(_, delta)| *delta > 0);
-        for (location, delta) in corrections {
-            let correction = Adjust {
-                location: Some(location.to_owned()),
-                is_correction: true,
-                occurred_at: change.position.counted_at,
-                reason: Some(REASON.to_owned()),
-                ..Adjust::new(sku, -delta)
-            };
-            stock.adjust(correction, Some(tx)).await?;
+        let reads = undos
+            .iter()
+            .map(|undo| Configure::nothing(&undo.change.sku))
+            .collect();
+        let rows_before = all_accepted(stock.configure_all(reads, tx).await?)?;
+        let tails: Vec<_> = undos.iter().map(|undo| ledger_tail(&undo.change)).collect();
+        let summaries = LaterMovements::read_in(tx, &tails).await?;
+        let mut adjustments = Vec::new();
+        let mut settings = Vec::new();
+        for ((undo, before), later) in zip(undos, &rows_before).zip(summaries) {
+            let reversal = decide(undo, before, later).map_err(|_| stale())?;
+            adjustments.extend(corrections(&undo.change));
+            settings.push(reversal.wanted.to_configure(&undo.change.sku));
         }
+        catalog.mark_stock_undone(tx, undos).await?;
+        all_accepted(stock.adjust_all(adjustments, tx).await?)?;
         // This comes last, because returning units have lowered a preorder allotment as if they had
         // just arrived.
-        let settings = reversal.wanted.to_configure(sku);
-        let after = stock.configure(settings, Some(tx)).await?;
-        let earlier_counts = stock
-            .replace_count_times(&after, &change.earlier_counts, tx)
-            .await?;
-        let rows = RowChange {
-            before,
-            after,
-            earlier_counts,
-        };
-        let own = describe(change.product_id, &rows, change.position.counted_at);
-        Ok(catalog.record_stock(tx, own.into_iter().collect()).await?)
+        let rows_after = all_accepted(stock.configure_all(settings, tx).await?)?;
+        let times: Vec<_> = zip(&rows_after, undos)
+            .map(|(row, undo)| (row, &undo.change.earlier_counts))
+            .collect();
+        let replaced = stock.replace_count_times(&times, tx).await?;
+        let changes =
+            zip(rows_before, rows_after)
+                .zip(replaced)
+                .map(|((before, after), earlier_counts)| RowChange {
+                    before,
+                    after,
+                    earlier_counts,
+                });
+        let described = zip(undos, changes)
+            .filter_map(|(undo, rows)| {
+                let change = &undo.change;
+                describe(change.product_id, &rows, change.position.counted_at)
+            })
+            .collect();
+        Ok(catalog.record_stock(tx, described).await?)
     }
+}
+
+/// Returns the rows of a batch, or its first refusal.
+fn all_accepted(results: Vec<Result<StockRow, StockError>>) -> Result<Vec<StockRow>, StockError> {
+    results.into_iter().collect()
+}
+
+/// Returns the adjustments that take back a change's quantities.
+fn corrections(change: &StockChange) -> Vec<Adjust> {
+    let mut deltas: Vec<_> = differences(&change.fields).into_iter().collect();
+    // The other order could announce a shortage that never exists.
+    deltas.sort_by_key(|(_, delta)| *delta > 0);
+    deltas
+        .into_iter()
+        .map(|(location, delta)| Adjust {
+            location: Some(location.to_owned()),
+            is_correction: true,
+            occurred_at: change.position.counted_at,
+            reason: Some(REASON.to_owned()),
+            ..Adjust::new(&change.sku, -delta)
+        })
+        .collect()
 }
 
 fn decide(undo: &StockUndo, row: &StockRow, later: LaterMovements) -> Decision {
@@ -299,13 +327,18 @@ fn is_preorder(change: &StockChange, row: &StockRow) -> bool {
     row.preorder || change.fields.iter().any(|diff| diff.field == PREORDER)
 }
 
-/// Returns the locations whose quantity or count time an undo would change.
-fn counted_locations(change: &StockChange) -> Vec<&str> {
+/// Returns the ledger after a change, with the locations whose quantity or count time an undo would
+/// change.
+fn ledger_tail(change: &StockChange) -> LedgerTail<'_> {
     let timed = change.earlier_counts.keys().map(String::as_str);
-    differences(&change.fields)
-        .into_keys()
-        .chain(timed)
-        .collect()
+    LedgerTail {
+        sku: &change.sku,
+        version: change.position.version,
+        locations: differences(&change.fields)
+            .into_keys()
+            .chain(timed)
+            .collect(),
+    }
 }
 
 /// Adds up the changes of the units on hand, by location.
