@@ -78,8 +78,8 @@ struct Ledger {
 }
 
 impl ReservationMovements {
-    /// Finds the movements of the SKUs that a reservation has now, including those under their
-    /// previous SKUs.
+    /// Finds the movements of the SKUs that a reservation has now or was confirmed with, including
+    /// those under their previous SKUs.
     ///
     /// # Errors
     /// [`StockError::Store`].
@@ -143,9 +143,9 @@ impl Ledger {
 /// [`MAX_CART_SKUS`].
 async fn ledgers(store: &Store, reservation: &Reservation) -> Result<Vec<Ledger>, StoreError> {
     let mut epochs = BTreeMap::new();
-    for part in reservation.parts().filter(|part| part.counted) {
-        let epoch = epochs.entry(part.sku.clone()).or_insert(part.epoch);
-        *epoch = part.epoch.min(*epoch);
+    for (sku, epoch) in moved_skus(reservation) {
+        let earliest = epochs.entry(sku.to_owned()).or_insert(epoch);
+        *earliest = epoch.min(*earliest);
     }
     let mut ledgers = Vec::new();
     for (sku, epoch) in epochs {
@@ -165,6 +165,27 @@ async fn ledgers(store: &Store, reservation: &Reservation) -> Result<Vec<Ledger>
         });
     }
     Ok(ledgers)
+}
+
+/// Lists the SKUs whose units a reservation may have moved, each with its epoch. A line that was
+/// removed from an order is known only from the totals, which do not name a bundle's components.
+fn moved_skus(reservation: &Reservation) -> Vec<(&str, i64)> {
+    let removed = reservation
+        .totals
+        .iter()
+        .map(|totals| (totals.present_sku(), totals.epoch))
+        .filter(|&(sku, epoch)| {
+            !reservation
+                .lines
+                .iter()
+                .any(|line| line.sku == sku && line.epoch == epoch)
+        });
+    reservation
+        .parts()
+        .filter(|part| part.counted)
+        .map(|part| (part.sku.as_str(), part.epoch))
+        .chain(removed)
+        .collect()
 }
 
 fn movement(row: &Row<'_>) -> Result<ReservationMovement, StoreError> {

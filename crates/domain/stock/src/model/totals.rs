@@ -38,7 +38,7 @@ pub struct LineTotals {
 }
 
 impl LineTotals {
-    pub(super) fn present_sku(&self) -> &str {
+    pub(crate) fn present_sku(&self) -> &str {
         self.renamed_to.as_ref().unwrap_or(&self.sku)
     }
 }

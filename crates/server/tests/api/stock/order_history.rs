@@ -2,7 +2,7 @@
 
 use reqwest::Method;
 use serde_json::{Value, json};
-use stanchion_testkit::{Fetch as _, Pending as _, on_both_databases};
+use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
 
 use super::shop::{one_line, stock_shop};
 use crate::shop::Shop;
@@ -10,6 +10,7 @@ use crate::world::World;
 
 on_both_databases! {
     an_order_lists_only_its_own_movements_also_under_a_previous_sku
+    an_order_lists_the_movements_of_a_removed_line
 }
 
 /// Returns the kind, the quantity and the SKU of each movement of the reservation at `path`.
@@ -67,4 +68,29 @@ async fn an_order_lists_only_its_own_movements_also_under_a_previous_sku(world: 
     .fetch()
     .refused(404, "not-found")
     .await;
+}
+
+async fn an_order_lists_the_movements_of_a_removed_line(world: World) {
+    let shop = stock_shop(world).await;
+    shop.receive("LAMP", 1).await;
+    shop.receive("VASE", 2).await;
+    let lines = json!([{"sku": "LAMP", "quantity": 1}, {"sku": "VASE", "quantity": 2}]);
+    let cart = shop.reserve(None, lines).created().await;
+    let order = format!("/v1/reservations/{}", id_of(&cart));
+    shop.settle(&order, "confirm").ok().await;
+    let only_lamp = json!({"lines": one_line("LAMP", 1)});
+    shop.amend(&order, only_lamp).ok().await;
+    let renamed = shop.edit_product("VASE", json!({"sku": "VESSEL"}));
+    renamed.ok().await;
+
+    assert_eq!(
+        steps(&shop, &order).await,
+        [
+            "reserved 1 LAMP",
+            "reserved 2 VESSEL",
+            "confirmed 1 LAMP",
+            "confirmed 2 VESSEL",
+            "amended -2 VESSEL",
+        ]
+    );
 }

@@ -12,9 +12,10 @@ use crate::Inventory;
 /// List a reservation's stock movements
 ///
 /// Shows when its units were reserved, paid for, shipped and returned, and by whom. Untracked
-/// variants and returns that were not restocked have no movements. Those of a line that was
-/// removed, and those older than `stock.retention_days`, are left out. The search examines up to
-/// 100,000 movements of the reservation's SKUs, starting at its creation, and returns up to 2,000.
+/// variants and returns that were not restocked have no movements. Those of a removed bundle, of a
+/// line that was removed before the confirmation, and those older than `stock.retention_days` are
+/// left out. The search examines up to 100,000 movements of the reservation's SKUs, starting at its
+/// creation, and returns up to 2,000.
 #[utoipa::path(get, path = "/v1/reservations/{id}/movements", tag = "stock",
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the reservation")),
     responses(
