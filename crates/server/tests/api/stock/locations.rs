@@ -10,6 +10,7 @@ use crate::world::World;
 
 on_both_databases! {
     a_second_warehouse_is_opened_used_and_closed
+    a_code_that_looks_like_a_number_or_an_expression_names_its_location
     a_backorder_is_sold_and_delivered
 }
 
@@ -125,6 +126,33 @@ async fn send_invalid_requests(shop: &Shop) {
         shop.send(Method::DELETE, path, Value::Null)
             .refused(409, "location-in-use")
             .await;
+    }
+}
+
+/// The codes are keys of JSON objects, and a database could take `1` for an index into an array.
+async fn a_code_that_looks_like_a_number_or_an_expression_names_its_location(world: World) {
+    let shop = stock_shop(world).await;
+    for (code, sellable, state) in [
+        ("1", true, "in_stock"),
+        ("007", true, "in_stock"),
+        ("a-b", true, "in_stock"),
+        ("0", false, "sold_out"),
+    ] {
+        shop.create_location(code, sellable).await;
+        shop.adjust_at("LAMP", code, 100).await;
+        let list = format!("/v1/stock?location={code}&state={state}");
+        assert_eq!(
+            shop.list_field(&list, "sku").await,
+            json!(["LAMP"]),
+            "{code}"
+        );
+        shop.send(
+            Method::DELETE,
+            &format!("/v1/locations/{code}"),
+            Value::Null,
+        )
+        .refused(409, "location-in-use")
+        .await;
     }
 }
 
