@@ -57,15 +57,11 @@ const CHANGE_RETENTION: Duration = RETENTION.saturating_add(Duration::from_hours
 /// Time for which further requests can join an edit.
 const EDIT_WINDOW: Duration = Duration::from_hours(1);
 
-pub(crate) static EDIT_BY_KEY: Statement = statement(
-    "history_recent",
-    "SELECT id FROM stanchion_catalog.actions
-    WHERE action_key = $1 AND author_id = $2 AND created_at > now() - $3::interval
-    ORDER BY created_at DESC LIMIT 1",
-);
+pub(crate) static JOIN_EDIT: Statement =
+    statement("history_join_edit", include_str!("history/join_edit.sql"));
 
 /// The statement that cleans up each table, and how long its rows are kept.
-pub(crate) static PRUNE: [(Statement, Duration); 5] = [
+pub(crate) static PRUNE: [(Statement, Duration); 6] = [
     (prune(|_| table("actions", "id", "id")), RETENTION),
     (
         prune(|_| table("runs", "action_id", "action_id")),
@@ -82,6 +78,10 @@ pub(crate) static PRUNE: [(Statement, Duration); 5] = [
     (
         prune(|_| table("stock_changes", "ctid", "action_id")),
         CHANGE_RETENTION,
+    ),
+    (
+        prune(|_| table("action_keys", "ctid", "action_id")),
+        EDIT_WINDOW,
     ),
 ];
 
@@ -107,8 +107,6 @@ pub struct Action {
     pub kind: ActionKind,
     /// Its author.
     pub author: Author,
-    /// The key with which the author's later requests can [join it](Catalog::edit_by).
-    pub key: Option<String>,
 }
 
 /// The kinds of actions.
@@ -151,24 +149,22 @@ impl Catalog {
         }
     }
 
-    /// Returns the edit that an author has begun with this key in the last hour, or a new one.
-    /// Without a key, the edit is always new.
-    pub async fn edit_by(&self, author: Author, key: Option<String>) -> Result<Action, StoreError> {
-        let mut begun = None;
-        if let Some(key) = &key {
-            let query = EDIT_BY_KEY
+    /// Returns the edit that an author has begun with this key in the last hour, or a new one. The
+    /// edit is always new without a key, and once its undo has started.
+    pub async fn edit_by(&self, author: Author, key: Option<&str>) -> Result<Action, StoreError> {
+        let mut id = self.ids.next();
+        if let Some(key) = key {
+            let oldest = first_id_at(self.store.clock().now().saturating_sub(EDIT_WINDOW));
+            let query = JOIN_EDIT
                 .query()
-                .bind(key.clone())
                 .bind(author.id.clone())
-                .bind_duration(EDIT_WINDOW);
-            begun = query.read(&self.store, read_id).await?.pop();
+                .bind(key.to_owned())
+                .bind(id)
+                .bind(oldest);
+            id = query.write(&self.store, read_id).await?.pop().unwrap_or(id);
         }
-        Ok(Action {
-            id: begun.unwrap_or_else(|| self.ids.next()),
-            kind: ActionKind::Edit,
-            author,
-            key,
-        })
+        let kind = ActionKind::Edit;
+        Ok(Action { id, kind, author })
     }
 
     /// Whether this handle records its writes.

@@ -20,6 +20,5 @@ pub const MIGRATIONS: Migrations = migrations! {
         "0014_deleted_images",
         "0015_saved_quantities",
         "0016_action_keys",
-        "0017_actions_by_key",
     ],
 };

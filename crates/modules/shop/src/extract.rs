@@ -59,8 +59,8 @@ pub struct ProductPath(
 #[derive(utoipa::IntoParams)]
 #[into_params(names("Action-Key"), parameter_in = Header)]
 pub struct ActionKey(
-    /// Key chosen by the client. For an hour, its next requests with the same key join this one's
-    /// action in the history
+    /// Key chosen by the client. For an hour, its requests with the same key are one action in the
+    /// history, unless that is undone
     #[param(min_length = 1, max_length = 255, pattern = "^[!-~]+$")]
     Option<String>,
 );
@@ -68,7 +68,7 @@ pub struct ActionKey(
 impl ActionKey {
     /// Returns the action that records the request's changes.
     pub async fn action(&self, catalog: &Catalog, caller: &Caller) -> Result<Action, ShopError> {
-        Ok(catalog.edit_by(caller.author(), self.0.clone()).await?)
+        Ok(catalog.edit_by(caller.author(), self.0.as_deref()).await?)
     }
 }
 

@@ -82,12 +82,7 @@ impl Shop {
     #[must_use]
     pub fn new_action(&self, kind: ActionKind, author: Author) -> Self {
         let id = self.shared.host.ids.next();
-        self.acting(Action {
-            id,
-            kind,
-            author,
-            key: None,
-        })
+        self.acting(Action { id, kind, author })
     }
 
     /// Returns a handle whose writes are recorded as a part of this action.

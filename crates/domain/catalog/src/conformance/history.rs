@@ -27,7 +27,6 @@ fn acting(subject: &Subject, days_ago: u64) -> (Subject, Uuid) {
         id,
         kind: ActionKind::Edit,
         author: ada(),
-        key: None,
     });
     let store = subject.store.clone();
     (Subject { store, catalog }, id)

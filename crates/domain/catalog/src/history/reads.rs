@@ -439,7 +439,6 @@ pub(super) fn read_action(row: &Row<'_>) -> Result<Action, StoreError> {
             id: row.get("author_id")?,
             name: row.get("author_name")?,
         },
-        key: None,
     })
 }
 

@@ -17,8 +17,8 @@ const NAME: &str = "history_record";
 const RECORD_POSTGRES: &str = include_str!("record.sql");
 static ACTION_SQLITE: Statement = statement(
     NAME,
-    "INSERT OR IGNORE INTO stanchion_catalog.actions (id, kind, author_id, author_name, action_key, created_at)
-    VALUES ($1, $2, $3, $4, $5, $6)",
+    "INSERT OR IGNORE INTO stanchion_catalog.actions (id, kind, author_id, author_name, created_at)
+    VALUES ($1, $2, $3, $4, $5)",
 );
 static CHANGE_SQLITE: Statement = statement(
     NAME,
@@ -206,7 +206,6 @@ pub(crate) fn insert_on_postgres(entries: &[Entry]) -> PgQuery {
         .bind(column(entries, |entry| entry.record.category.as_deref()))
         .bind(column(entries, |entry| entry.record.name.as_str()))
         .bind(column(entries, |entry| entry.record.diff.as_str()))
-        .bind(column(entries, |entry| entry.record.action.key.as_deref()))
         .named(NAME)
 }
 
@@ -224,16 +223,11 @@ pub(crate) fn insert_on_sqlite(
         record,
     } in entries
     {
-        let Action {
-            id,
-            kind,
-            author,
-            key,
-        } = &*record.action;
+        let Action { id, kind, author } = &*record.action;
         if previous.replace(*id) != Some(*id) {
             ACTION_SQLITE.execute(
                 connection,
-                (id, kind.as_str(), &author.id, &author.name, key, now),
+                (id, kind.as_str(), &author.id, &author.name, now),
             )?;
         }
         let values = (

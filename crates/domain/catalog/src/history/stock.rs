@@ -17,8 +17,8 @@ use crate::sql::{json, statement};
 const NAME: &str = "history_stock";
 static ADD_ACTION: Statement = statement(
     NAME,
-    "INSERT INTO stanchion_catalog.actions (id, kind, author_id, author_name, action_key, created_at)
-    VALUES ($1, $2, $3, $4, $5, now()) ON CONFLICT DO NOTHING",
+    "INSERT INTO stanchion_catalog.actions (id, kind, author_id, author_name, created_at)
+    VALUES ($1, $2, $3, $4, now()) ON CONFLICT DO NOTHING",
 );
 pub(crate) static RECORD: Statement = statement(NAME, include_str!("stock/record.sql"));
 pub(crate) static CHANGES: Statement = statement(NAME, include_str!("stock/changes.sql"));
@@ -115,8 +115,7 @@ impl Catalog {
                 .bind(action.id)
                 .bind(action.kind.as_str().to_owned())
                 .bind(action.author.id.clone())
-                .bind(action.author.name.clone())
-                .bind(action.key.clone()),
+                .bind(action.author.name.clone()),
             RECORD.query().bind(action.id).bind(json(&rows)),
         ] {
             query.run_in(tx, |_| Ok(())).await?;

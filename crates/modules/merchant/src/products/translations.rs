@@ -138,12 +138,7 @@ impl Products {
         let groups: Vec<Group> = groups.into_iter().collect();
 
         let id = self.shop.host().ids.next();
-        let products = self.acting(Action {
-            id,
-            kind,
-            author,
-            key: None,
-        });
+        let products = self.acting(Action { id, kind, author });
         let mut rest = groups.as_slice();
         while !rest.is_empty() {
             let written = products.translate_batch(next_batch(rest)).await?;

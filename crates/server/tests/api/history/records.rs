@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use reqwest::Method;
 use serde_json::{Value, json};
+use stanchion_kernel::Uuid;
 use stanchion_store::query::Query;
 use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
 use stanchion_web::auth::Scope;
@@ -16,6 +18,8 @@ use crate::world::{each, product};
 on_both_databases! {
     each_write_is_recorded_with_its_author_and_its_values
     the_requests_of_one_save_are_one_action
+    simultaneous_first_requests_with_one_key_are_one_action
+    an_edit_does_not_join_an_action_that_was_undone
     an_action_key_lasts_an_hour_however_many_edits_follow
     the_history_of_a_later_release_is_tolerated
     every_route_that_changes_the_catalog_is_recorded
@@ -130,19 +134,56 @@ async fn the_requests_of_one_save_are_one_action(shop: Shop) {
     assert_eq!(invalid.json(&cost).status().await, 400);
 }
 
+/// Patches a product with the `Action-Key` `save-1`, and returns the action of its latest change.
+async fn save_with_key(shop: &Shop, slug: &str, patch: Value) -> Value {
+    let path = format!("/v1/products/{slug}");
+    let request = shop.overwrite(Method::PATCH, &path);
+    let request = request.header("action-key", "save-1").json(&patch);
+    request.fetch().ok().await;
+    shop.get(&format!("{path}/history")).await["items"][0]["action_id"].clone()
+}
+
+async fn simultaneous_first_requests_with_one_key_are_one_action(shop: Shop) {
+    let slugs = ["a", "b", "c", "d", "e", "f", "g", "h"];
+    for slug in slugs {
+        shop.create(slug, json!({})).await;
+    }
+    let saves = slugs.map(|slug| save_with_key(&shop, slug, json!({"cost": 1})));
+    let actions = join_all(saves).await;
+    let last = shop.last_action().await;
+    assert_eq!(actions, vec![last["id"].clone(); slugs.len()]);
+    assert_eq!(last["change_count"], slugs.len());
+}
+
+async fn an_edit_does_not_join_an_action_that_was_undone(shop: Shop) {
+    shop.create("a", json!({"cost": 1})).await;
+    shop.create("b", json!({"cost": 1})).await;
+    let first = save_with_key(&shop, "a", json!({"cost": 2})).await;
+
+    // The undo of another action does not end it.
+    shop.patch("/v1/products/b", json!({"cost": 2})).await;
+    shop.undo(&shop.last_action().await).await;
+    assert_eq!(save_with_key(&shop, "a", json!({"cost": 3})).await, first);
+
+    shop.undo(&json!({"id": first})).await;
+    let second = save_with_key(&shop, "a", json!({"cost": 4})).await;
+    assert_ne!(second, first);
+    assert_eq!(save_with_key(&shop, "b", json!({"cost": 4})).await, second);
+}
+
 async fn an_action_key_lasts_an_hour_however_many_edits_follow(shop: Shop) {
     shop.create("a", json!({"stock": {"on_hand": 3}})).await;
     shop.create("b", json!({})).await;
-    let save = async |patch: Value| {
-        let request = shop.overwrite(Method::PATCH, "/v1/products/a");
-        let request = request.header("action-key", "save-1").json(&patch);
-        request.fetch().ok().await;
-        shop.get("/v1/products/a/history").await["items"][0]["action_id"].clone()
-    };
+    let save = async |patch: Value| save_with_key(&shop, "a", patch).await;
+    // An action's age is in its id, so this gives the key an older action.
     let age = async |minutes: u64| {
-        let sql = "UPDATE stanchion_catalog.actions SET created_at = created_at - $1";
-        let query = Query::new("age", sql).bind_duration(Duration::from_mins(minutes));
+        let now = shop.world.store.clock().now();
+        let begun = now.saturating_sub(Duration::from_mins(minutes));
+        let id = Uuid::from_u128(u128::try_from(begun.as_millis()).unwrap() << 80);
+        let sql = "UPDATE stanchion_catalog.action_keys SET action_id = $1";
+        let query = Query::new("age", sql).bind(id);
         query.execute(&shop.world.store).await.unwrap();
+        json!(id)
     };
 
     // A change of the stock alone stores its action with another statement.
@@ -151,13 +192,15 @@ async fn an_action_key_lasts_an_hour_however_many_edits_follow(shop: Shop) {
     for cost in 1..=101 {
         shop.patch("/v1/products/b", json!({"cost": cost})).await;
     }
-    age(55).await;
     assert_eq!(save(json!({"cost": 1})).await, first);
 
-    age(6).await;
-    let second = save(json!({"cost": 2})).await;
-    assert_ne!(second, first);
-    assert_eq!(save(json!({"cost": 3})).await, second);
+    let recent = age(55).await;
+    assert_eq!(save(json!({"cost": 2})).await, recent);
+
+    let expired = age(61).await;
+    let second = save(json!({"cost": 3})).await;
+    assert_ne!(second, expired);
+    assert_eq!(save(json!({"cost": 4})).await, second);
 }
 
 async fn the_history_of_a_later_release_is_tolerated(shop: Shop) {

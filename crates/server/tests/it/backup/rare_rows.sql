@@ -48,7 +48,7 @@ VALUES ('fr', 'tente légère', '["legere"]', 3, unixepoch() * 1000000);
 INSERT INTO stanchion_catalog_runs (action_id, task, phase, next_id, total, done, skipped, canceled_by)
 SELECT max(id), '{"operation":{"type":"delete"},"can_write_off":false}', 'finished', zeroblob(16), 1, 1, 1, 'Zoë'
 FROM stanchion_catalog_actions;
-UPDATE stanchion_catalog_actions SET action_key = 'save-1';
+INSERT INTO stanchion_catalog_action_keys (author_id, action_key, action_id) VALUES ('key:1', 'save-1', x'ffffffff000070008000000000000001');
 INSERT INTO stanchion_catalog_stock_changes (action_id, product_id, sku, version, name, diff, undone_by)
 VALUES (x'ffffffff000070008000000000000001', x'ffffffff000070008000000000000002', 'TENT', 1, 'Tent', '{}', x'ffffffff000070008000000000000003');
 INSERT INTO stanchion_catalog_saved_quantities (variant_id, location, version) SELECT min(id), 'zürich', 2 FROM stanchion_catalog_variants;

@@ -203,15 +203,7 @@ export class Edits {
     const edits = [...this.#edits.values()];
     const actionKey = randomKey();
     const lists = [...byProduct(edits).values()];
-    // Parallel requests can join the action only once a price has created it.
-    const first = lists.find((list) =>
-      list.some(({ column }) => column !== "units"),
-    );
-    if (first) await write(first, actionKey);
-    await mapParallel(
-      lists.filter((list) => list !== first),
-      (list) => write(list, actionKey),
-    );
+    await mapParallel(lists, (list) => write(list, actionKey));
     const saved = edits.filter(({ error }) => !error);
     for (const edit of saved) this.#edits.delete(keyOf(edit));
     return saved.length;
