@@ -97,9 +97,10 @@ impl Query {
     }
 
     /// Creates a query that waits for the advisory lock `key`, which its transaction then holds
-    /// until it ends. It does nothing on SQLite, which has only one writer.
+    /// until it ends. It locks nothing on SQLite, which has only one writer. Its row has the time
+    /// after the wait as `locked_at`.
     pub fn advisory_lock(name: &'static str, key: &'static str) -> Self {
-        let sql = "SELECT 1
+        let sql = "SELECT clock_timestamp() AS locked_at
             FROM pg_advisory_xact_lock(hashtextextended($1, 0)) --? postgres";
         Self::new(name, sql).bind(key.to_owned())
     }

@@ -7,7 +7,7 @@ use rusqlite::Connection;
 use serde::{Deserialize as _, Serialize};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::feed::{Kind, append, append_sqlite};
-use stanchion_store::query::Row;
+use stanchion_store::query::{Query, Row};
 use stanchion_store::{Statement, Store, StoreError, Tx};
 
 use crate::edit::translations::TranslationsEdit;
@@ -39,7 +39,6 @@ static DELETE: Statement = statement(
     "DELETE FROM stanchion_catalog.categories WHERE key = $1 RETURNING key",
 );
 pub(crate) static PATH: Statement = statement("category_path", include_str!("categories/path.sql"));
-static LOCK: Statement = statement("category_lock", include_str!("categories/lock.sql"));
 static SAVE: Statement = statement("category_put", include_str!("categories/save.sql"));
 pub(crate) static ACTIVE: Statement =
     statement("category_active", include_str!("categories/active.sql"));
@@ -345,8 +344,10 @@ pub(crate) fn add_on_sqlite(
 
 /// Keeps others from changing the tree until the transaction ends, and returns the time.
 async fn lock(tx: &mut Tx) -> Result<Timestamp, StoreError> {
-    let lock = LOCK.query().run_in(tx, |row| row.time("locked_at"));
-    Ok(lock.await?.pop().unwrap_or_default())
+    let mut times = Query::advisory_lock("category_lock", "stanchion categories")
+        .run_in(tx, |row| row.time("locked_at"))
+        .await?;
+    Ok(times.pop().unwrap_or_default())
 }
 
 async fn lock_tree(tx: &mut Tx) -> Result<Tree, StoreError> {

@@ -14,8 +14,10 @@ use crate::row::read_id;
 use crate::sql::{json, statement, texts};
 use crate::{Catalog, CatalogError, ListQuery, Page, Product, Sort, Status, normalize_sku};
 
-static NEWEST_MEMBERS: Statement =
-    statement("product_list", include_str!("lists/newest_members.sql"));
+static NEWEST_IN_CATEGORIES: Statement = statement(
+    "product_list",
+    include_str!("lists/newest_in_categories.sql"),
+);
 pub(crate) static KEYS: Statement = statement("product_keys", include_str!("lists/keys.sql"));
 /// `status` and `num_nulls` match no index, so the primary key gives the order.
 pub(crate) static SCAN: Statement = statement(
@@ -299,9 +301,9 @@ impl ListQuery {
         } else if self.categories.is_empty() {
             &Order::of(sort).all
         } else if sort == Sort::Newest {
-            &NEWEST_MEMBERS
+            &NEWEST_IN_CATEGORIES
         } else {
-            flags.push("members");
+            flags.push("from_categories");
             &Order::of(sort).filtered
         };
         (statement, flags)

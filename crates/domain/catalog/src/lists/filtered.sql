@@ -1,7 +1,7 @@
 -- Finds the products that match the filters, and sorts them. `MATERIALIZED` keeps the planner from
 -- walking an index of the whole catalog. Ids, slugs or SKUs leave at most 200 products, whose
--- `categories` are then checked. Without them, the search starts at the `members` of the
--- categories.
+-- `categories` are then checked. Without them, the search starts at the categories' products
+-- (`from_categories`).
 WITH RECURSIVE tree (key) AS (
     SELECT key FROM stanchion_catalog.categories WHERE key {in texts $9}
     UNION
@@ -13,7 +13,7 @@ WITH RECURSIVE tree (key) AS (
         AND p.slug {in texts $7} --? slugs
         AND p.id {in SELECT product_id FROM stanchion_catalog.variants WHERE sku {in texts $8} AND (enabled OR NOT $10)} --? skus
         AND EXISTS (SELECT 1 FROM jsonb_array_elements_text(p.categories) WHERE value IN (SELECT tree.key FROM tree)) --? categories
-        AND p.id {in SELECT product_id FROM stanchion_catalog.memberships WHERE category {in SELECT key FROM tree} AND listing {in texts $1}} --? members
+        AND p.id {in SELECT product_id FROM stanchion_catalog.memberships WHERE category {in SELECT key FROM tree} AND listing {in texts $1}} --? from_categories
 )
 SELECT p.id, {keys} FROM found AS p
 WHERE p.listing {in texts $1}
