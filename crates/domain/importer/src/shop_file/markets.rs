@@ -13,7 +13,7 @@ use super::columns::meaning;
 use super::prices::{Cell, Prices, Pricing, SaleCells};
 use super::product::Mapper;
 use super::table::Row;
-use super::values::{flag, one_line};
+use super::values::{flag, known_flag, one_line};
 use crate::ImportFailure;
 
 /// The meaning of a market's column.
@@ -165,14 +165,23 @@ impl Mapper {
         found
     }
 
-    /// Reads from a product's first row whether it is for sale in each market. An empty cell does
-    /// not say.
-    pub(super) fn included(&self, head: &Row) -> Vec<(String, bool)> {
-        let keys = self.markets.iter().map(|market| &market.key);
-        keys.filter_map(|key| {
-            let is_included = flag(head.in_market(MarketField::Enabled, key)?)?;
-            Some((key.clone(), is_included))
-        })
-        .collect()
+    /// Reads from a product's first row whether it is for sale in each market. An empty or
+    /// invalid cell does not say.
+    pub(super) fn included(&mut self, head: &Row) -> Vec<(String, bool)> {
+        let mut found = Vec::new();
+        for market in Arc::clone(&self.markets).iter() {
+            let key = &market.key;
+            let cell = head.in_market(MarketField::Enabled, key);
+            let Some(text) = cell.filter(|text| !text.is_empty()) else {
+                continue;
+            };
+            if let Some(is_included) = known_flag(text) {
+                found.push((key.clone(), is_included));
+            } else {
+                let label = format!("enabled in {key}");
+                self.warnings.add(head, "invalid_value", &label);
+            }
+        }
+        found
     }
 }

@@ -52,9 +52,18 @@ pub(super) fn round(number: i128, unit: i128) -> i64 {
     i64::try_from((number + unit / 2).div_euclid(unit)).unwrap_or(i64::MAX)
 }
 
-/// Parses a boolean; `None` if the text is empty.
+/// Parses a boolean; `None` if the text is empty. Any unknown word, such as `deny`, means "no".
 pub(super) fn flag(text: &str) -> Option<bool> {
-    (!text.is_empty()).then(|| matches!(text, "1" | "1.0") || meaning("value", text).is_some())
+    (!text.is_empty()).then(|| known_flag(text) == Some(true))
+}
+
+/// Parses a boolean; `None` unless the text is known to mean "yes" or "no".
+pub(super) fn known_flag(text: &str) -> Option<bool> {
+    match text {
+        "1" | "1.0" => Some(true),
+        "0" | "0.0" => Some(false),
+        _ => meaning("value", text).map(|answer| answer == "yes"),
+    }
 }
 
 /// Returns at most `max_length` characters, without a space at the end.
