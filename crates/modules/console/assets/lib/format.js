@@ -80,18 +80,15 @@ export const calendarDay = (date, options = { dateStyle: "medium" }) =>
 export const clock = (at) =>
   new Date(at).toLocaleTimeString(undefined, { hourCycle: "h23" });
 
-const relativeFormat = new Intl.RelativeTimeFormat();
-const NOW = new Intl.RelativeTimeFormat(undefined, { numeric: "auto" }).format(
-  0,
-  "second",
-);
+// These words are part of English sentences, such as "Paid 3 minutes ago".
+const relativeFormat = new Intl.RelativeTimeFormat("en");
 
 /** Returns "5 minutes ago" or "in 40 seconds". It never says "yesterday", because 47 hours can span two midnights. @param {string} at */
 export function relative(at) {
   const seconds = Math.round((Date.parse(at) - Date.now()) / 1000);
   const minutes = Math.round(seconds / 60);
   const hours = Math.round(minutes / 60);
-  if (seconds === 0) return NOW;
+  if (seconds === 0) return "now";
   if (Math.abs(seconds) < 60) return relativeFormat.format(seconds, "second");
   if (Math.abs(minutes) < 90) return relativeFormat.format(minutes, "minute");
   if (Math.abs(hours) < 48) return relativeFormat.format(hours, "hour");
