@@ -39,5 +39,9 @@ fn main() -> io::Result<()> {
         Subject::Cache(comparison) => comparison.run(seed),
         Subject::Locking(comparison) => comparison.run(seed),
     };
-    io::stdout().write_all(report.to_string().as_bytes())
+    match io::stdout().write_all(report.to_string().as_bytes()) {
+        // A reader such as `head` has seen enough.
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+        result => result,
+    }
 }

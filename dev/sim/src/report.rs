@@ -67,9 +67,10 @@ impl Cell {
         }
     }
 
-    /// Draws the value in proportion to the largest one of its column. Only zero is invisible.
+    /// Draws the value in proportion to the largest one of its column. Only a value that is
+    /// printed as zero is invisible.
     fn bar(&self, largest: f64) -> String {
-        if self.value == 0.0 {
+        if !self.text.contains(|digit| matches!(digit, '1'..='9')) {
             return String::new();
         }
         match (self.value / largest * BAR_WIDTH as f64).round() as usize {
@@ -89,7 +90,10 @@ impl Table {
         let mut lines = vec![(upper, String::new()), (lower, String::new())];
         lines.extend(cells.iter().map(|cell| (&*cell.text, cell.bar(largest))));
         let width = lines.iter().map(|(text, _)| text.len()).max().unwrap_or(0);
-        let has_bars = cells.iter().any(|cell| cell.has_bar);
+        // Equal figures leave nothing to compare, and full bars would make them look large.
+        let has_bars = cells
+            .iter()
+            .any(|cell| cell.has_bar && cell.text != cells[0].text);
         let pad = |(text, bar)| {
             if has_bars {
                 format!("  {text:>width$} {bar:BAR_WIDTH$}")
@@ -162,6 +166,27 @@ pub(crate) fn percentile(mut times: Vec<Duration>, percent: usize) -> Duration {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn table(millis: [u64; 2]) -> String {
+        let row = |millis| {
+            let cell = Cell::seconds(Duration::from_millis(millis));
+            ("row", vec![cell.with_bar()])
+        };
+        let table = Table {
+            scenario: String::new(),
+            columns: &["wait"],
+            rows: millis.map(row).into(),
+            lesson: "",
+        };
+        table.to_string()
+    }
+
+    #[test]
+    fn bars_show_only_what_the_figures_show() {
+        assert_eq!(table([100, 200]).matches('█').count(), 15);
+        assert_eq!(table([40, 100]).matches('█').count(), 10);
+        assert_eq!(table([100, 110]).matches('█').count(), 0);
+    }
 
     #[test]
     fn a_percentile_is_the_time_at_its_rank() {

@@ -53,6 +53,12 @@ impl Comparison {
                 Cell::count(outcome.dead_letters),
             ]
         };
+        let lesson = if jittered.peak_retries < plain.peak_retries {
+            "Without jitter, jobs that failed together return together. Jitter spreads them out. It also halves the \
+             average delay, so a job may need more attempts."
+        } else {
+            "Too few jobs failed at the same moment for jitter to lower the peak. Try a larger `--burst`."
+        };
         Table {
             scenario: format!(
                 "Urgent and normal uploads go to {}, {SLOTS} at a time per worker. An import adds {} just as the storage fails for \
@@ -71,8 +77,7 @@ impl Comparison {
                 ("no jitter", cells(plain)),
                 ("full jitter", cells(jittered)),
             ],
-            lesson: "Without jitter, jobs that failed together return together. Jitter spreads them out. It also halves the \
-                     average delay, so a job may need more attempts.",
+            lesson,
         }
     }
 }
@@ -92,6 +97,12 @@ fn fleets(fixed: &Outcome, autoscaled: &Outcome) -> Table {
             Cell::count(outcome.dead_letters),
         ]
     };
+    let lesson = if autoscaled.peak_workers > fixed.peak_workers {
+        "Priorities let uploads overtake the import, but only more workers finish it sooner. The poison job ends as a dead \
+         letter, and the jobs that crashed with it complete. Any other dead letter has used up its attempts in the outage."
+    } else {
+        "The autoscaler added no worker, so the fleets are the same. Try a larger `--burst` or fewer `--workers`."
+    };
     Table {
         scenario: format!(
             "The same jobs, with jitter. The autoscaler may run up to {MAX_WORKERS} workers."
@@ -105,7 +116,6 @@ fn fleets(fixed: &Outcome, autoscaled: &Outcome) -> Table {
             "dead\nletters",
         ],
         rows: vec![("fixed", cells(fixed)), ("autoscaled", cells(autoscaled))],
-        lesson: "Priorities let uploads overtake the import, but only more workers finish it sooner. The poison job ends as a dead \
-                 letter, and the jobs that crashed with it complete. Any other dead letter has used up its attempts in the outage.",
+        lesson,
     }
 }

@@ -58,6 +58,12 @@ impl Comparison {
         let rows = methods.map(|(name, strategy, wrong)| {
             (name, on_paused_time(self.sell(seed, strategy, wrong)))
         });
+        let lesson = if self.buyers == 1 {
+            "A single buyer competes with no one, so the strategies differ only in their round trips. Add buyers to see conflicts."
+        } else {
+            "Without locking, buyers overwrite each other's sales. On one busy row, optimistic buyers repeat their work and \
+             pessimistic ones wait in line, whereas a batch shares one lock and one commit."
+        };
         let table = Table {
             scenario: format!(
                 "A shop with {UNITS} lamps gets {ORDERS} orders for one lamp each, from {} at a time. The database is {} ms away, \
@@ -75,8 +81,7 @@ impl Comparison {
                 "p99",
             ],
             rows: rows.into(),
-            lesson: "Without locking, buyers overwrite each other's sales. On one busy row, optimistic buyers repeat their work and \
-                     pessimistic ones wait in line, whereas a batch shares one lock and one commit.",
+            lesson,
         };
         Report {
             tables: vec![table],

@@ -181,6 +181,14 @@ fn fencing_keeps_the_limit_with_a_long_round_trip_and_many_servers() {
 }
 
 #[test]
+fn a_scenario_without_contention_says_so() {
+    assert!(output("locking --buyers 1").contains("A single buyer"));
+    let jobs = output("jobs --burst 1");
+    assert!(jobs.contains("Too few jobs failed"), "{jobs}");
+    assert!(jobs.contains("The autoscaler added no worker"), "{jobs}");
+}
+
+#[test]
 fn a_bad_value_is_refused_with_the_allowed_range() {
     for (arguments, range) in [
         ("limiter --servers 1", "2..=8"),
