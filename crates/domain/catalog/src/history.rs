@@ -57,8 +57,7 @@ const CHANGE_RETENTION: Duration = RETENTION.saturating_add(Duration::from_hours
 /// Time for which further requests can join an edit.
 const EDIT_WINDOW: Duration = Duration::from_hours(1);
 
-pub(crate) static JOIN_EDIT: Statement =
-    statement("history_join_edit", include_str!("history/join_edit.sql"));
+static JOIN_EDIT: Statement = statement("history_join_edit", include_str!("history/join_edit.sql"));
 
 /// The statement that cleans up each table, and how long its rows are kept.
 pub(crate) static PRUNE: [(Statement, Duration); 6] = [

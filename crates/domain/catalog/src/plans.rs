@@ -153,7 +153,7 @@ fn lookups() -> Vec<Case> {
             vec![],
             "action_id",
         ),
-        (&history::JOIN_EDIT, vec![], "action_id"),
+        (&history::runs::END_EDIT, vec![], "action_keys_by_action"),
         (&history::images::FIND, vec![], "image_id"),
         (&history::images::MARK_RESTORED, vec![], "image_id"),
         (&history::images::EXPIRED, vec![], "deleted_images"),

@@ -42,6 +42,10 @@ static ADD_RUN: Statement = statement(
     NAME,
     "INSERT INTO stanchion_catalog.runs (action_id, task, phase, next_id, total) VALUES ($1, $2, $3, $4, $5)",
 );
+pub(crate) static END_EDIT: Statement = statement(
+    NAME,
+    "DELETE FROM stanchion_catalog.action_keys WHERE action_id = $1",
+);
 static PUT_ITEMS: Statement = statement(NAME, include_str!("put_items.sql"));
 pub(crate) static COUNT_CHANGED: Statement = statement(
     NAME,
@@ -257,6 +261,10 @@ impl Catalog {
             PUT_ITEMS.query().bind(id).bind(json(&items)),
         ] {
             query.run_in(tx, |_| Ok(())).await?;
+        }
+        if let Some(undone) = selection.task.operation.action_id {
+            // A later request with its `Action-Key` must begin a new action.
+            END_EDIT.query().bind(undone).run_in(tx, |_| Ok(())).await?;
         }
         let query = ACTIONS.query_with(&["one"]).bind(id);
         let mut found = query.run_in(tx, ActionView::read).await?;
