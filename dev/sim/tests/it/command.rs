@@ -143,6 +143,12 @@ fn the_limiters_come_out_in_the_order_of_the_lab() {
 }
 
 #[test]
+fn leases_deny_a_greedy_client_within_a_few_round_trips_to_a_distant_redis() {
+    let p99_ms = row(&output("limiter --round-trip-ms 50"), "leases")[3];
+    assert!(p99_ms <= 200.0, "{p99_ms} ms");
+}
+
+#[test]
 fn the_locking_strategies_come_out_in_the_order_of_the_lab() {
     let ours = documented("locking");
     let lab = section("stock", "### PostgreSQL, one hot SKU");

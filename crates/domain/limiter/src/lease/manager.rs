@@ -221,6 +221,12 @@ impl LeaseManager {
         now_us: u64,
     ) {
         self.unanswered = None;
+        // The lease for the tokens that a refusal has left must not use up its pause. Otherwise, a
+        // distant store would always be asked again, and calls would queue instead of being denied.
+        if let Some(refusal) = &mut self.refusal {
+            let round_trip_us = now_us.saturating_sub(order.sent_us);
+            refusal.until_us = refusal.until_us.saturating_add(round_trip_us);
+        }
         let held = HeldLease {
             id: order.id,
             epoch,
