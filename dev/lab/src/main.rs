@@ -37,6 +37,8 @@ enum Benchmark {
     /// Compare this version with the previous release, across a network, behind a pooler and on one
     /// machine.
     Releases(benchmarks::shop::releases::Options),
+    /// Measure a shop with a million variants and orders: its reports, and its day beside them.
+    Large(benchmarks::shop::large::Options),
     /// Run the shop day for an hour on both databases, and check that nothing but the data grows.
     Soak(benchmarks::soak::Options),
     /// Compare the locking strategies of the stock.
@@ -69,6 +71,7 @@ async fn main() -> anyhow::Result<()> {
     match Lab::parse().benchmark {
         Benchmark::Shop(options) => benchmarks::shop::run(&options).await,
         Benchmark::Releases(options) => benchmarks::shop::releases::run(&options).await,
+        Benchmark::Large(options) => benchmarks::shop::large::run(&options).await,
         Benchmark::Soak(options) => benchmarks::soak::run(&options).await,
         Benchmark::Stock(options) => benchmarks::stock::run(&options).await,
         Benchmark::Jobs(options) => benchmarks::jobs::run(&options).await,

@@ -4,6 +4,7 @@
 pub(super) mod day;
 mod expiry;
 mod journeys;
+pub(crate) mod large;
 mod network;
 mod relay;
 pub(crate) mod releases;

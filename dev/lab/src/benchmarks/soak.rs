@@ -23,7 +23,7 @@ const SAMPLES: u32 = 60;
 /// The default of 30 minutes would still be filling in the second third of the run, which looks
 /// like a leak.
 const SETTINGS: &[(&str, &str)] = &[("STANCHION_INCIDENT__WINDOW_MINUTES", "10")];
-const MIB: f64 = 1024.0 * 1024.0;
+pub(super) const MIB: f64 = 1024.0 * 1024.0;
 const COLORS: [RGBColor; 2] = [RGBColor(31, 119, 180), RGBColor(255, 127, 14)];
 
 /// Options of the benchmark.
@@ -187,7 +187,7 @@ async fn resources(shop: &Shop<'_>) -> anyhow::Result<Sample> {
 }
 
 /// Adds up the bytes in a file or directory. A file that is deleted meanwhile counts as empty.
-fn size(path: &Path) -> u64 {
+pub(super) fn size(path: &Path) -> u64 {
     match fs::read_dir(path) {
         Ok(entries) => entries.flatten().map(|entry| size(&entry.path())).sum(),
         Err(_) => fs::metadata(path).map_or(0, |file| file.len()),

@@ -17,7 +17,7 @@ const CONNECTIONS: usize = 128;
 const FIRST_RATE: u32 = 400;
 /// Below this rate, a load has too few checkouts to judge them.
 const LOWEST_RATE: u32 = 50;
-const MAX_P99_MS: f64 = 100.0;
+pub(super) const MAX_P99_MS: f64 = 100.0;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Action {
@@ -41,6 +41,8 @@ pub(crate) struct Day<'a> {
     shop: &'a Shop<'a>,
     searches: Vec<String>,
     actions: Vec<Action>,
+    /// Query strings that choose a market or a locale. Each read gets one of them.
+    audiences: &'static [&'static str],
     random: Entropy,
 }
 
@@ -60,6 +62,18 @@ impl Outcome {
     pub(crate) fn slowest_p99_ms(&self) -> f64 {
         self.p99.iter().map(|(_, ms)| *ms).fold(0.0, f64::max)
     }
+
+    pub(super) fn checkout_p99_ms(&self) -> f64 {
+        let checkout = MIX
+            .iter()
+            .position(|(action, ..)| *action == Action::Checkout);
+        self.p99[checkout.expect("the mix has checkouts")].1
+    }
+
+    pub(super) fn describe_p99(&self) -> String {
+        let p99 = self.p99.map(|(name, ms)| format!("{name} {ms:.0}"));
+        format!("p99 in ms: {}", p99.join(", "))
+    }
 }
 
 impl<'a> Day<'a> {
@@ -77,8 +91,13 @@ impl<'a> Day<'a> {
                 .iter()
                 .flat_map(|(action, _, share)| vec![*action; *share])
                 .collect(),
+            audiences: &[""],
             random: Entropy::system(),
         })
+    }
+
+    pub(super) fn with_audiences(self, audiences: &'static [&'static str]) -> Self {
+        Self { audiences, ..self }
     }
 
     /// Finds and reports the highest rate at which every action is fast enough; `None` if even the
@@ -98,8 +117,7 @@ impl<'a> Day<'a> {
             let outcome = self.run(rate, seconds).await?;
             let is_fast = outcome.is_fast();
             if is_fast || best.is_none() {
-                let p99 = outcome.p99.map(|(name, ms)| format!("{name} {ms:.0}"));
-                beside = format!("p99 in ms: {}", p99.join(", "));
+                beside = outcome.describe_p99();
             }
             if is_fast {
                 best = Some(rate);
@@ -168,7 +186,7 @@ impl<'a> Day<'a> {
 
     async fn act(&self, connection: &mut Connection, action: Action) -> anyhow::Result<()> {
         let Variant { id, product, .. } = self.pick(&self.shop.on_sale);
-        let get = |path: &str| request("GET", path, &self.shop.reader, "");
+        let get = |path: &str| request("GET", &self.for_audience(path), &self.shop.reader, "");
         let last = match action {
             Action::Page => get(&format!("/v1/products/{}", product.slug)),
             Action::Search => get(self.pick::<String>(&self.searches)),
@@ -200,6 +218,14 @@ impl<'a> Day<'a> {
             }
         };
         connection.send(&last).await.map(drop)
+    }
+
+    fn for_audience(&self, path: &str) -> String {
+        match *self.pick(self.audiences) {
+            "" => path.to_owned(),
+            query if path.contains('?') => format!("{path}&{query}"),
+            query => format!("{path}?{query}"),
+        }
     }
 
     fn with_key(&self, method: &str, path: &str, body: &str) -> anyhow::Result<Vec<u8>> {
