@@ -30,7 +30,13 @@ const SHOP_SALES: &str = "SELECT day, sold, returned FROM stanchion_stock.daily_
     WHERE sku = '' AND epoch = 0 AND day BETWEEN $1 AND $2";
 const PRODUCT_SALES: &str = statement!("skus", "daily");
 const BEST_SELLERS: &str = statement!("skus", "best_sellers", "page");
-const UNSOLD: &str = statement!("skus", "parts", "unsold", "page");
+const UNSOLD: &str = concat!(
+    statement!("skus", "parts", "unsold"),
+    ", paged AS (\n",
+    statement!("page"),
+    ")\n",
+    statement!("last_sale")
+);
 const STOCK_VALUE: &str = statement!("skus", "values", "stock_value", "page");
 const STOCK_TOTALS: &str = statement!("skus", "values", "stock_totals");
 const REORDER: &str = statement!("demand", "parts", "missed", "reorder", "page");

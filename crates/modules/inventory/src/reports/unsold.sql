@@ -14,17 +14,15 @@
     SELECT sku FROM parts WHERE bundle IN (SELECT bundle FROM interrupted) AND EXISTS (
         SELECT 1 FROM stanchion_stock.daily_sales AS d WHERE d.sku = bundle_first_sku AND d.epoch = bundle_first_epoch AND d.sold > 0
     )
-), candidates AS MATERIALIZED (
-    SELECT sku, first_sku, first_epoch, CASE WHEN has_units THEN on_hand END AS on_hand, (
-        SELECT d.day FROM stanchion_stock.daily_sales AS d
-        WHERE d.sku = first_sku AND d.epoch = first_epoch AND d.sold + d.demand > 0 ORDER BY d.day DESC LIMIT 1
-    ) AS last_day
-    FROM skus WHERE created_at + $6 <= now() AND CASE WHEN has_units THEN available > 0 ELSE is_for_sale END
 ), listed AS (
-    SELECT sku, on_hand, last_day, -coalesce(on_hand, 0) AS place FROM candidates
-    WHERE (last_day IS NULL OR last_day < $5) AND (on_hand IS NULL OR (
-        SELECT t.since <= $7 FROM stanchion_stock.times_on_sale AS t WHERE t.sku = first_sku AND t.epoch = first_epoch
-    ))
-    AND NOT EXISTS (SELECT 1 FROM excused AS e WHERE e.sku = candidates.sku) --? postgres
-    AND sku NOT IN excused --? !postgres
+    SELECT k.sku, k.first_sku, k.first_epoch, CASE WHEN has_units THEN on_hand END AS on_hand,
+        CASE WHEN has_units THEN -on_hand ELSE 0 END AS place
+    FROM skus AS k LEFT JOIN stanchion_stock.times_on_sale AS t ON t.sku = k.first_sku AND t.epoch = k.first_epoch
+    WHERE created_at + $6 <= now() AND CASE WHEN has_units THEN available > 0 AND t.since <= $7 ELSE is_for_sale END
+    AND NOT EXISTS (
+        SELECT 1 FROM stanchion_stock.daily_sales AS d
+        WHERE d.sku = k.first_sku AND d.epoch = k.first_epoch AND d.day >= $5 AND d.sold + d.demand > 0
+    )
+    AND NOT EXISTS (SELECT 1 FROM excused AS e WHERE e.sku = k.sku) --? postgres
+    AND k.sku NOT IN excused --? !postgres
 )
