@@ -1,9 +1,9 @@
 //! `cargo xtask affected`: finds the packages whose tests a change can break, for
 //! `.ci/run --since`.
 //!
-//! A change of `stanchion-stock` affects that package and all that depend on it. Cargo knows
-//! nothing about files outside of the packages, which any test may read, so a change of
-//! `docs/jobs.md` affects everything.
+//! A change of `stanchion-stock` affects that package and all that depend on it. A change of
+//! `docs/jobs.md` counts as a change of each source that has its path in a string. Any other file
+//! outside of the packages affects everything, because Cargo cannot tell what depends on it.
 
 use std::collections::BTreeSet;
 use std::io::Write as _;
@@ -15,6 +15,12 @@ use anyhow::Context as _;
 use crate::metadata::{Metadata, Package};
 use crate::shell;
 use crate::test::OPTIONAL_FEATURES;
+
+/// Directories of documents. The Markdown files in the repository's root are documents too.
+const DOCUMENTS: [&str; 3] = ["contributing", "dev/lab/reports", "docs"];
+/// Start of the paths of the benchmarks' page and charts. Tests that go through the whole handbook
+/// leave them out, so that new figures do not need the server's tests.
+const BENCHMARKS: &str = "docs/benchmarks";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Options {
@@ -37,7 +43,13 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
             |file: &String| has_optional_code(file, &read) || has_optional_code(file, &read_old);
         files.into_iter().filter(is_optional).collect()
     } else {
-        let sources = shell::git(&["ls-files", "-z", "crates/*.rs"])?;
+        let sources = shell::git(&[
+            "ls-files",
+            "-z",
+            "crates/*.rs",
+            "dev/sim/*.rs",
+            "dev/testkit/*.rs",
+        ])?;
         let sources: Vec<&str> = sources.split_terminator('\0').collect();
         let files = with_includers(files, &sources, &read);
         let metadata = Metadata::load()?;
@@ -77,8 +89,8 @@ fn changed_files(since: &str) -> anyhow::Result<BTreeSet<String>> {
     Ok(paths.split_terminator('\0').map(str::to_owned).collect())
 }
 
-/// Adds the sources that name a changed test file. The server's tests include the sample images of
-/// `stanchion-media`, for example.
+/// Adds the sources that name a changed document or test file. The server's tests include the
+/// sample images of `stanchion-media`, for example.
 fn with_includers(
     mut files: BTreeSet<String>,
     sources: &[&str],
@@ -92,13 +104,51 @@ fn with_includers(
             format!("{directory}/tests/{test}")
         })
         .collect();
+    let documents: Vec<String> = files
+        .iter()
+        .filter(|file| is_document(file))
+        .cloned()
+        .collect();
     for &source in sources {
         let text = read(source);
-        if names.iter().any(|name| text.contains(name)) {
+        if names.iter().any(|name| text.contains(name))
+            || documents
+                .iter()
+                .any(|document| names_document(source, &text, document))
+        {
             files.insert(source.to_owned());
         }
     }
     files
+}
+
+fn is_document(file: &str) -> bool {
+    let path = Path::new(file);
+    let is_in_root = !file.contains('/') && path.extension() == Some("md".as_ref());
+    is_in_root || is_in_documents(file)
+}
+
+fn is_in_documents(path: &str) -> bool {
+    DOCUMENTS
+        .iter()
+        .any(|directory| Path::new(path).starts_with(directory))
+}
+
+/// Returns whether a string in a source is the document's path, or its start, such as `docs` or
+/// `docs/design/{name}.md`. The path can be relative to the repository or to the source.
+fn names_document(source: &str, text: &str, document: &str) -> bool {
+    let to_root = "../".repeat(source.matches('/').count());
+    text.split('"').any(|string| {
+        let path = string.strip_prefix(to_root.as_str()).unwrap_or(string);
+        let start = path.split_once('{').map_or(path, |(start, _)| start);
+        if !document.starts_with(start) {
+            return false;
+        }
+        if document.starts_with(BENCHMARKS) {
+            return start.starts_with(BENCHMARKS);
+        }
+        start == document || is_in_documents(start)
+    })
 }
 
 /// Returns the names of the packages whose tests depend on these files; `None` if that is unknown.
@@ -109,7 +159,8 @@ fn affected<'a>(
 ) -> Option<BTreeSet<&'a str>> {
     let mut rebuilt = BTreeSet::new();
     let mut retested = BTreeSet::new();
-    for file in files {
+    // A document acts through the sources that name it.
+    for file in files.iter().filter(|file| !is_document(file)) {
         let path = root.join(file);
         let owner = members
             .iter()
@@ -138,7 +189,8 @@ fn affected<'a>(
         }
     }
     if !files.is_empty() {
-        // Its tests read the files of other packages, such as the generated messages of gRPC.
+        // Its tests read documents and the files of other packages, such as the generated messages
+        // of gRPC.
         retested.insert(env!("CARGO_PKG_NAME"));
     }
     Some(&rebuilt | &retested)
@@ -174,6 +226,8 @@ fn has_optional_code(file: &str, read: &impl Fn(&str) -> String) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use super::*;
     use crate::metadata::Dependency;
 
@@ -212,6 +266,8 @@ mod tests {
             ("jobs-api/README.md", "jobs-api server xtask"),
             ("store/tests/it/feed.rs", "store xtask"),
             ("testkit/src/lib.rs", "store testkit xtask"),
+            ("docs/jobs.md", "xtask"),
+            ("README.md", "xtask"),
         ] {
             assert_eq!(affected_by(&[file]).unwrap(), expected, "{file}");
         }
@@ -221,7 +277,7 @@ mod tests {
     #[test]
     fn a_change_that_cargo_cannot_follow_affects_everything() {
         for file in [
-            "docs/jobs.md",
+            "deploy/compose.yml",
             "Cargo.lock",
             "jobs/Cargo.toml",
             "xtask/src/test.rs",
@@ -241,6 +297,42 @@ mod tests {
         let sources = ["server/tests/images.rs", "server/tests/jobs.rs"];
         let files = with_includers(BTreeSet::from([samples.to_owned()]), &sources, &read);
         assert_eq!(files, [samples, sources[0]].map(str::to_owned).into());
+    }
+
+    #[test]
+    fn a_document_affects_the_sources_that_name_it_or_its_directory() {
+        let sources = [
+            ("jobs/src/lib.rs", r#"include_str!("../README.md")"#),
+            (
+                "jobs/src/states.rs",
+                r#"include_str!("../../docs/jobs.md")"#,
+            ),
+            (
+                "ops/src/routes.rs",
+                r#"page("/docs/{file}"); cfg!(feature = "dev")"#,
+            ),
+            ("server/tests/cors.rs", r#"in_repository("docs")"#),
+            (
+                "sim/tests/lab.rs",
+                r#"format!("dev/lab/reports/{name}.md")"#,
+            ),
+        ];
+        let paths = sources.map(|(path, _)| path);
+        let texts = BTreeMap::from(sources);
+        let read = |path: &str| texts.get(path).copied().unwrap_or_default().to_owned();
+        for (document, expected) in [
+            ("docs/jobs.md", "jobs/src/states.rs server/tests/cors.rs"),
+            ("docs/design/cache.md", "server/tests/cors.rs"),
+            ("dev/lab/reports/stock.md", "sim/tests/lab.rs"),
+            ("docs/benchmarks.md", ""),
+            ("docs/benchmarks/stock.svg", ""),
+            ("README.md", ""),
+        ] {
+            let mut files = with_includers(BTreeSet::from([document.to_owned()]), &paths, &read);
+            assert!(files.remove(document), "{document}");
+            let readers: Vec<String> = files.into_iter().collect();
+            assert_eq!(readers.join(" "), expected, "{document}");
+        }
     }
 
     #[test]

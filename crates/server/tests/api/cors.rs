@@ -116,7 +116,12 @@ async fn browsers_can_send_and_read_every_documented_header() {
         &mut read,
     );
     for file in std::fs::read_dir(in_repository("docs")).unwrap() {
-        let text = std::fs::read_to_string(file.unwrap().path()).unwrap_or_default();
+        let path = file.unwrap().path();
+        // This page has no requests, and `.ci/run --since` does not run this test for it.
+        if path.ends_with("benchmarks.md") {
+            continue;
+        }
+        let text = std::fs::read_to_string(path).unwrap_or_default();
         let options = text
             .split(" -H ")
             .skip(1)
