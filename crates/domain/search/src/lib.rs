@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 
+mod availability;
 mod directory;
 mod facets;
 mod markets;

@@ -422,7 +422,7 @@ impl Snapshot {
     pub(crate) fn availability(&self, doc: Doc<'_>) -> u8 {
         match doc.row.sku {
             ALWAYS_AVAILABLE => u8::MAX,
-            sku => self.availability.get(&sku).copied().unwrap_or(0),
+            sku => self.availability.get(sku),
         }
     }
 }

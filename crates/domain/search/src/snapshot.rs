@@ -15,6 +15,7 @@ use tantivy::columnar::StrColumn;
 use tantivy::schema::Value as _;
 use tantivy::{DocAddress, Searcher, SegmentReader, TantivyDocument};
 
+use crate::availability::Availability;
 use crate::markets::{CACHED_MARKETS, MarketCache, MarketColumns, MarketId};
 use crate::model::{PriceRange, SearchError};
 use crate::postings::{BITS, Postings};
@@ -39,9 +40,8 @@ type RuleResults = Cache<(String, Option<MarketId>), Arc<Docs>>;
 #[derive(Clone)]
 pub struct Snapshot {
     pub(crate) analyzer: Analyzer,
-    /// Availability by the hash of the SKU. It is kept beside the documents, like the popularity,
-    /// because it changes often.
-    pub(crate) availability: Arc<HashMap<u64, u8>>,
+    pub(crate) availability: Availability,
+    /// It is kept beside the documents, because it changes often.
     pub(crate) popularity: Arc<HashMap<u128, i64>>,
     pub(crate) segments: Arc<[Segment]>,
     /// Rules by the key of their category, and the documents that meet them in this state.
@@ -187,7 +187,7 @@ impl Snapshot {
     pub(crate) fn empty(analyzer: Analyzer) -> Self {
         Self {
             analyzer,
-            availability: Arc::default(),
+            availability: Availability::new(),
             popularity: Arc::default(),
             segments: Arc::default(),
             rules: Arc::default(),

@@ -176,7 +176,7 @@ impl Writer {
     /// New snapshots see it without a commit. It is kept only in memory, so set it again after
     /// opening the index; until then it is 0.
     pub fn set_availability(&mut self, sku: &str, availability: u8) {
-        Arc::make_mut(&mut self.snapshot.availability).insert(hash(sku), availability);
+        self.snapshot.availability.set(hash(sku), availability);
     }
 
     /// Replaces the popularity scores of all products, for [`Sort::Popular`](crate::Sort::Popular).
