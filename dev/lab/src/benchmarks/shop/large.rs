@@ -5,10 +5,12 @@ use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader, BufWriter, Write as _};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use futures_util::future::try_join;
 use serde_json::{Value, json};
+use tokio::time::sleep;
 
 use super::day::{Day, MAX_P99_MS};
 use super::{Bench, Shop, Variant, Workload};
@@ -23,6 +25,9 @@ use crate::server::Binary;
 /// Duration of the searches, and of the day that warms up the server.
 const SHORT_LOAD_SECONDS: u32 = 5;
 const PRICES_PER_IMPORT: usize = 20_000;
+/// Pause after a failed request, as its `Retry-After` asks.
+const RETRY_AFTER: Duration = Duration::from_secs(1);
+const INDEX_ATTEMPTS: u32 = 60;
 
 /// The path and the body of each market and locale.
 const MARKETS_AND_LOCALES: [(&str, &str); 3] = [
@@ -70,7 +75,7 @@ pub(crate) struct Options {
     #[arg(long, default_value_t = 1_000_000)]
     orders: u32,
     /// Actions per second of the shop day.
-    #[arg(long, default_value_t = 400)]
+    #[arg(long, default_value_t = 200)]
     rate: u32,
     /// Duration of each shop day in seconds.
     #[arg(long, default_value_t = 40)]
@@ -162,7 +167,23 @@ async fn open<'a>(bench: &'a Bench, orders: u32, report: &mut Report) -> anyhow:
     let (indexed, ()) = timed(shop.add_server(&url, &[])).await?;
     let what = "first start until searches succeed";
     report.note(what, format!("{indexed:.1} s"), String::new());
+    let (translated, ()) = timed(wait_for_german_index(&shop)).await?;
+    let what = "then until the German index is built";
+    report.note(what, format!("{translated:.1} s"), String::new());
     Ok(shop)
+}
+
+/// A search of staff waits ten seconds for a locale's own index, and then fails.
+async fn wait_for_german_index(shop: &Shop<'_>) -> anyhow::Result<()> {
+    let path = "/v1/search?locale=de&limit=1";
+    let search = || shop.server().call("GET", path, &shop.writer, "");
+    for _ in 0..INDEX_ATTEMPTS {
+        if search().await.is_ok() {
+            return Ok(());
+        }
+        sleep(RETRY_AFTER).await;
+    }
+    search().await.map(drop)
 }
 
 /// Copies a catalog, and gives each product a German name and description. Returns its currency.
@@ -287,6 +308,7 @@ impl Beside {
             if let Err(error) = result {
                 eprintln!("{error}");
                 failures += 1;
+                sleep(RETRY_AFTER).await;
             }
         }
         Ok((runs, failures))
