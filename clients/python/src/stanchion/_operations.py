@@ -1747,8 +1747,9 @@ class Operations(Transport):
         """List a reservation's stock movements (`GET /v1/reservations/{id}/movements`).
 
         Shows when its units were reserved, paid for, shipped and returned, and by whom. Untracked variants and returns that were not
-        restocked have no movements. Those of a line that was removed, and those older than `stock.retention_days`, are left out. The
-        search examines up to 100,000 movements of the reservation's SKUs, starting at its creation, and returns up to 2,000."""
+        restocked have no movements. Those of a removed bundle, of a line that was removed before the confirmation, and those older
+        than `stock.retention_days` are left out. The search examines up to 100,000 movements of the reservation's SKUs, starting at
+        its creation, and returns up to 2,000."""
         return cast(
             "types.ReservationMovements", self._send(Route("GET", f"/v1/reservations/{segment(id)}/movements", "safe", "json"), options)
         )
@@ -4425,8 +4426,9 @@ class AsyncOperations(AsyncTransport):
         """List a reservation's stock movements (`GET /v1/reservations/{id}/movements`).
 
         Shows when its units were reserved, paid for, shipped and returned, and by whom. Untracked variants and returns that were not
-        restocked have no movements. Those of a line that was removed, and those older than `stock.retention_days`, are left out. The
-        search examines up to 100,000 movements of the reservation's SKUs, starting at its creation, and returns up to 2,000."""
+        restocked have no movements. Those of a removed bundle, of a line that was removed before the confirmation, and those older
+        than `stock.retention_days` are left out. The search examines up to 100,000 movements of the reservation's SKUs, starting at
+        its creation, and returns up to 2,000."""
         return cast(
             "types.ReservationMovements",
             await self._send(Route("GET", f"/v1/reservations/{segment(id)}/movements", "safe", "json"), options),

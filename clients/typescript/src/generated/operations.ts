@@ -1526,8 +1526,9 @@ export class Operations extends Transport {
    * List a reservation's stock movements (`GET /v1/reservations/{id}/movements`).
    *
    * Shows when its units were reserved, paid for, shipped and returned, and by whom. Untracked variants and returns that were not
-   * restocked have no movements. Those of a line that was removed, and those older than `stock.retention_days`, are left out. The
-   * search examines up to 100,000 movements of the reservation's SKUs, starting at its creation, and returns up to 2,000.
+   * restocked have no movements. Those of a removed bundle, of a line that was removed before the confirmation, and those older than
+   * `stock.retention_days` are left out. The search examines up to 100,000 movements of the reservation's SKUs, starting at its
+   * creation, and returns up to 2,000.
    */
   listReservationMovements(id: string, options?: RequestOptions): Promise<schema.ReservationMovements> {
     return this.send({ method: "GET", path: `/v1/reservations/${segment(id)}/movements`, retry: "safe", returns: "json" }, options);

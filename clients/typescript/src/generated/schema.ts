@@ -2114,9 +2114,10 @@ export interface paths {
         /**
          * List a reservation's stock movements
          * @description Shows when its units were reserved, paid for, shipped and returned, and by whom. Untracked
-         *     variants and returns that were not restocked have no movements. Those of a line that was
-         *     removed, and those older than `stock.retention_days`, are left out. The search examines up to
-         *     100,000 movements of the reservation's SKUs, starting at its creation, and returns up to 2,000.
+         *     variants and returns that were not restocked have no movements. Those of a removed bundle, of a
+         *     line that was removed before the confirmation, and those older than `stock.retention_days` are
+         *     left out. The search examines up to 100,000 movements of the reservation's SKUs, starting at its
+         *     creation, and returns up to 2,000.
          */
         get: operations["list_reservation_movements"];
         put?: never;
@@ -13466,8 +13467,8 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description Key chosen by the client. For an hour, its next requests with the same key join this one's
-                 *     action in the history
+                 * @description Key chosen by the client. For an hour, its requests with the same key are one action in the
+                 *     history, unless that is undone
                  */
                 "Action-Key"?: string | null;
             };
@@ -13574,8 +13575,8 @@ export interface operations {
             query?: never;
             header?: {
                 /**
-                 * @description Key chosen by the client. For an hour, its next requests with the same key join this one's
-                 *     action in the history
+                 * @description Key chosen by the client. For an hour, its requests with the same key are one action in the
+                 *     history, unless that is undone
                  */
                 "Action-Key"?: string | null;
             };
@@ -21003,8 +21004,8 @@ export interface operations {
                  */
                 "Idempotency-Key"?: string | null;
                 /**
-                 * @description Key chosen by the client. For an hour, its next requests with the same key join this one's
-                 *     action in the history
+                 * @description Key chosen by the client. For an hour, its requests with the same key are one action in the
+                 *     history, unless that is undone
                  */
                 "Action-Key"?: string | null;
             };
@@ -21301,8 +21302,8 @@ export interface operations {
                 /** @description `ETag` of the version to change, or `*` for any version */
                 "If-Match": string;
                 /**
-                 * @description Key chosen by the client. For an hour, its next requests with the same key join this one's
-                 *     action in the history
+                 * @description Key chosen by the client. For an hour, its requests with the same key are one action in the
+                 *     history, unless that is undone
                  */
                 "Action-Key"?: string | null;
             };
@@ -21607,8 +21608,8 @@ export interface operations {
                 /** @description `ETag` of the version to change, or `*` for any version */
                 "If-Match": string;
                 /**
-                 * @description Key chosen by the client. For an hour, its next requests with the same key join this one's
-                 *     action in the history
+                 * @description Key chosen by the client. For an hour, its requests with the same key are one action in the
+                 *     history, unless that is undone
                  */
                 "Action-Key"?: string | null;
             };
@@ -21895,8 +21896,8 @@ export interface operations {
             };
             header?: {
                 /**
-                 * @description Key chosen by the client. For an hour, its next requests with the same key join this one's
-                 *     action in the history
+                 * @description Key chosen by the client. For an hour, its requests with the same key are one action in the
+                 *     history, unless that is undone
                  */
                 "Action-Key"?: string | null;
             };
