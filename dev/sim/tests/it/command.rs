@@ -144,8 +144,11 @@ fn the_limiters_come_out_in_the_order_of_the_lab() {
 
 #[test]
 fn leases_deny_a_greedy_client_within_a_few_round_trips_to_a_distant_redis() {
-    let p99_ms = row(&output("limiter --round-trip-ms 50"), "leases")[3];
-    assert!(p99_ms <= 200.0, "{p99_ms} ms");
+    for round_trip_ms in [10, 50] {
+        let table = output(&format!("limiter --round-trip-ms {round_trip_ms}"));
+        let p99_ms = row(&table, "leases")[3];
+        assert!(p99_ms <= f64::from(3 * round_trip_ms), "{table}");
+    }
 }
 
 #[test]

@@ -258,8 +258,11 @@ impl LeaseManager {
         let pause = decision
             .retry_after
             .min(terms.pause.max(wait.min(LONGEST_PAUSE)));
+        // If even the smaller lease after a refusal is refused, other servers have taken those
+        // tokens. Racing them for the next few would keep all of this server's calls waiting.
+        let has_lost_race = self.refusal.is_some() && (1..asked).contains(&cost);
         self.refusal = Some(Refusal {
-            tokens: decision.remaining,
+            tokens: if has_lost_race { 0 } else { decision.remaining },
             asked,
             held_us: now_us.saturating_add(super::micros(decision.retry_after)),
             until_us: now_us.saturating_add(super::micros(pause)),
