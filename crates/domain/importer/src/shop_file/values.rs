@@ -62,7 +62,7 @@ pub(super) fn known_flag(text: &str) -> Option<bool> {
     match text {
         "1" | "1.0" => Some(true),
         "0" | "0.0" => Some(false),
-        _ => meaning("value", text).map(|answer| answer == "yes"),
+        _ => meaning("value", text).map(|word| word == "yes"),
     }
 }
 
