@@ -11,8 +11,9 @@
 //! Servers that sell the same bestsellers take turns at their rows. Say that a batch waits 15 ms
 //! for its locks. The carts that arrive meanwhile are too late for it, and need another turn. Had
 //! it started 11 ms later, it would have included most of them and ended at the same time. So a
-//! server that has waited for its turn pauses before its next batch. It does not if its queue is
-//! empty: carts are then too rare to be worth waiting for.
+//! server that has waited for its turn pauses before its next batch. It does not if that batch was
+//! small and its queue is empty: carts are then too rare to be worth waiting for. After a large
+//! batch, an empty queue can also mean that all connections of the shop's application were in it.
 
 mod batch;
 #[cfg(test)]
@@ -142,7 +143,7 @@ async fn work(mut worker: Worker) {
         pause = next_pause(
             pause,
             engine.backend.take_lock_wait(),
-            worker.queue.depth(),
+            expects_carts(callers, worker.queue.depth()),
             engine.config.deadline,
         );
         if !pause.is_zero() {
@@ -152,15 +153,20 @@ async fn work(mut worker: Worker) {
     }
 }
 
+/// Whether a pause would let the next batch grow, given the size of the last one and of the queue.
+fn expects_carts(callers: usize, waiting: usize) -> bool {
+    waiting > 0 || callers >= BUSY
+}
+
 /// Returns the pause with which the last batch would have waited [`TARGET_LOCK_WAIT`]. It takes
 /// only a small part of a command's deadline.
 fn next_pause(
     last_pause: Duration,
     lock_wait: Option<Duration>,
-    waiting: usize,
+    expects_carts: bool,
     deadline: Duration,
 ) -> Duration {
-    if waiting == 0 {
+    if !expects_carts {
         return Duration::ZERO;
     }
     let Some(lock_wait) = lock_wait else {

@@ -68,13 +68,17 @@ fn a_pause_follows_the_wait_for_locks_within_its_bounds() {
         (11, Some(90), 2_000, 20),
         (11, Some(90), 10, 1),
     ] {
-        let pause = next_pause(ms(last_pause), lock_wait.map(ms), 1, ms(deadline));
+        let pause = next_pause(ms(last_pause), lock_wait.map(ms), true, ms(deadline));
         assert_eq!(pause, ms(expected), "after {last_pause} and {lock_wait:?}");
     }
 }
 
 #[test]
-fn an_empty_queue_does_not_pause() {
+fn an_empty_queue_pauses_only_after_a_large_batch() {
     let ms = Duration::from_millis;
-    assert_eq!(next_pause(ms(11), Some(ms(15)), 0, ms(2_000)), ms(0));
+    for (callers, waiting, expected) in [(1, 0, 0), (BUSY - 1, 0, 0), (BUSY, 0, 11), (1, 1, 11)] {
+        let expects_carts = expects_carts(callers, waiting);
+        let pause = next_pause(ms(0), Some(ms(15)), expects_carts, ms(2_000));
+        assert_eq!(pause, ms(expected), "{callers} callers, {waiting} waiting");
+    }
 }
