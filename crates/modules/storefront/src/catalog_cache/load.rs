@@ -166,6 +166,8 @@ impl CatalogCache {
     {
         let guard = self.guard.clone();
         let caller = caller.cloned();
+        // The state of a query is large, and each move on its way into a task would copy it.
+        let query = Box::pin(query);
         async move {
             let slot = match &caller {
                 Some(caller) => guard.admit(class, caller).await?,
