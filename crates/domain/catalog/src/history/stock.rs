@@ -165,7 +165,7 @@ impl Catalog {
 }
 
 /// Joins an action's changes of one product's stock by SKU, and leaves out those that are undone.
-/// `changes` are those of the product itself.
+/// `changes` are those of the product itself, newest first.
 pub(super) fn pending_undos(
     action_id: Uuid,
     stock: &[RecordedStock],
@@ -194,10 +194,11 @@ pub(super) fn pending_undos(
                 ..later.change.position
             };
         }
+        // If several variants have had the SKU, an undo brings back the one that was deleted first.
         let deletion = changes
             .iter()
             .flat_map(|change| &change.diff.fields)
-            .find(|diff| diff.field == VARIANT && diff.before["sku"] == change.sku);
+            .rfind(|diff| diff.field == VARIANT && diff.before["sku"] == change.sku);
         undos.push(StockUndo {
             action_id,
             deleted_variant: deletion.and_then(|diff| diff.variant_id),

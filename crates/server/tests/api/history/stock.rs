@@ -27,6 +27,7 @@ on_both_databases! {
     an_undone_save_hides_no_delivery_of_a_preorder
     an_undo_keeps_the_stock_that_it_cannot_be_sure_of
     a_restored_product_gets_its_stock_back_unless_another_has_had_it
+    an_undo_reports_the_stock_of_a_sku_that_its_action_has_reused
     an_undo_restores_backorder_limits_but_opens_no_used_allotment
     an_added_variant_that_cannot_be_removed_is_disabled
     quantities_in_the_history_need_the_scopes_of_the_stock
@@ -565,6 +566,34 @@ async fn a_restored_product_gets_its_stock_back_unless_another_has_had_it(shop: 
         shop.run(with_stock(&deletion)).await;
         assert_eq!(units_on_hand(&shop, "b").await, 3);
     }
+    assert_audited(&shop).await;
+}
+
+async fn an_undo_reports_the_stock_of_a_sku_that_its_action_has_reused(shop: Shop) {
+    let with_units = |units: i64| {
+        let variant = json!({"sku": "b", "regular_price": 1, "stock": {"on_hand": units}});
+        json!({"variants": [variant]})
+    };
+    let save =
+        |method: Method, path: &str| shop.overwrite(method, path).header("action-key", "save-1");
+    let delete_variant = async || {
+        let variants = shop.get("/v1/variants").await;
+        let path = format!("/v1/variants/{}", id_of(&variants["items"][1]));
+        assert!(save(Method::DELETE, &path).status().await.is_success());
+    };
+    shop.create("a", json!({})).await;
+    shop.patch("/v1/products/a", with_units(4)).await;
+    let ids = shop.variants("/id").await;
+
+    delete_variant().await;
+    let addition = save(Method::PATCH, "/v1/products/a").json(&with_units(11));
+    addition.fetch().ok().await;
+    delete_variant().await;
+
+    let undo = shop.run(with_stock(&shop.last_action().await)).await;
+    assert_eq!(shop.variants("/id").await, ids);
+    assert_eq!(each(&undo["skips"], "/sku"), json!(["b"]));
+    assert_eq!(units_on_hand(&shop, "b").await, 0);
     assert_audited(&shop).await;
 }
 
