@@ -2,6 +2,7 @@
 
 mod new_features;
 mod orders;
+mod refunds;
 
 use std::cell::{Cell, RefCell};
 use std::collections::HashSet;
@@ -175,7 +176,7 @@ impl Fleet {
             let mut request = server.request(method.clone(), path);
             if method == Method::POST {
                 request = request.header("idempotency-key", turn).json(&body);
-            } else if method == Method::PUT {
+            } else if method != Method::GET {
                 request = request.header("if-match", "*").json(&body);
             }
             let response = request.send().await?;
