@@ -574,21 +574,19 @@ async fn an_undo_reports_the_stock_of_a_sku_that_its_action_has_reused(shop: Sho
         let variant = json!({"sku": "b", "regular_price": 1, "stock": {"on_hand": units}});
         json!({"variants": [variant]})
     };
-    let save =
-        |method: Method, path: &str| shop.overwrite(method, path).header("action-key", "save-1");
-    let delete_variant = async || {
-        let variants = shop.get("/v1/variants").await;
-        let path = format!("/v1/variants/{}", id_of(&variants["items"][1]));
-        assert!(save(Method::DELETE, &path).status().await.is_success());
+    let save = async |patch: Value| {
+        let request = shop.overwrite(Method::PATCH, "/v1/products/a");
+        let request = request.header("action-key", "save-1").json(&patch);
+        request.fetch().ok().await;
     };
     shop.create("a", json!({})).await;
     shop.patch("/v1/products/a", with_units(4)).await;
     let ids = shop.variants("/id").await;
 
-    delete_variant().await;
-    let addition = save(Method::PATCH, "/v1/products/a").json(&with_units(11));
-    addition.fetch().ok().await;
-    delete_variant().await;
+    save(json!({"remove_variants": [ids[1]]})).await;
+    save(with_units(11)).await;
+    let new_ids = shop.variants("/id").await;
+    save(json!({"remove_variants": [new_ids[1]]})).await;
 
     let undo = shop.run(with_stock(&shop.last_action().await)).await;
     assert_eq!(shop.variants("/id").await, ids);
