@@ -15,11 +15,20 @@ use super::samples::{empty_scans, png};
 use crate::process::{DEADLINE, succeed};
 use crate::server::photo;
 
-/// Returns an image that takes some seconds to render.
+/// Returns an image whose rendering takes long enough to be interrupted.
 fn large(seed: u8) -> Vec<u8> {
-    // The small form has as many pixels, but the test need not encode them.
-    let create: fn(u8) -> Vec<u8> = small_or_large(|_| empty_scans(5_000, 3, &[[3, 0, 0]]), noise);
+    let create: fn(u8) -> Vec<u8> = small_or_large(|_| gray(), noise);
     create(seed)
+}
+
+/// Has as many pixels as [`noise`], but the test need not encode them.
+fn gray() -> Vec<u8> {
+    let side = 5_000;
+    let mut image = empty_scans(side, 3, &[[3, 0, 0]]);
+    // libjpeg-turbo rejects a scan without data. A zero bit makes a block equal to the one before.
+    let blocks = 3 * usize::from(side / 8).pow(2);
+    let end_marker = image.split_off(image.len() - 2);
+    [image, vec![0; blocks.div_ceil(8)], end_marker].concat()
 }
 
 fn noise(seed: u8) -> Vec<u8> {
