@@ -174,10 +174,13 @@ impl Fleet {
         let attempt = || async {
             let server = self.server(turn).await;
             let mut request = server.request(method.clone(), path);
+            if method != Method::GET {
+                request = request.json(&body);
+            }
             if method == Method::POST {
-                request = request.header("idempotency-key", turn).json(&body);
-            } else if method != Method::GET {
-                request = request.header("if-match", "*").json(&body);
+                request = request.header("idempotency-key", turn);
+            } else if method == Method::PUT && path.starts_with("/v1/products/") {
+                request = request.header("if-match", "*");
             }
             let response = request.send().await?;
             let status = response.status();
