@@ -58,9 +58,12 @@ async fn slow_each_unit_is_refunded_once_through_an_upgrade_and_a_rollback() {
         let seen = backend.handled;
         let since = json!({"since": backend.started_at});
         let replay = format!("{WEBHOOK}/replay");
-        fleet.send(Method::POST, &replay, since).await;
-        eventually("a repeated event", DEADLINE, async || {
-            backend.webhook.accepted().len() > seen
+        fleet.first().await.post(&replay, since).await;
+        eventually("all events have been repeated", DEADLINE, async || {
+            let mut first = backend.webhook.accepted();
+            let again = first.split_off(seen);
+            let mut ours = first.iter().filter(|event| backend.is_ours(event));
+            ours.all(|event| again.iter().any(|other| other["id"] == event["id"]))
         })
         .await;
         backend.handle_events().await;
@@ -159,12 +162,15 @@ impl<'a> Backend<'a> {
     async fn handle_events(&mut self) {
         for event in self.webhook.accepted().split_off(self.handled) {
             self.handled += 1;
-            let id = event["subject"].as_str().expect("a subject");
-            // The others are the fleet's own orders.
-            if self.orders.contains_key(id) {
-                self.refund(id).await;
+            if self.is_ours(&event) {
+                self.refund(subject(&event)).await;
             }
         }
+    }
+
+    /// The other events are about the fleet's own orders.
+    fn is_ours(&self, event: &Value) -> bool {
+        self.orders.contains_key(subject(event))
     }
 
     async fn refund(&mut self, id: &str) {
@@ -194,4 +200,8 @@ impl Order {
     fn due(&self) -> i64 {
         STEPS[self.steps - 1].2
     }
+}
+
+fn subject(event: &Value) -> &str {
+    event["subject"].as_str().expect("a subject")
 }
