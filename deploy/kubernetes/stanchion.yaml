@@ -78,7 +78,7 @@ spec:
       # Several pods can migrate at the same time, and old servers run on the new schema.
       initContainers:
         - name: migrate
-          image: &image registry.example/stanchion:0.3.0 # REPLACE
+          image: &image registry.example/stanchion:0.4.0 # REPLACE
           args: [migrate]
           envFrom: &environment
             - configMapRef: {name: stanchion}
@@ -163,7 +163,7 @@ spec:
       containers:
         # Restarts until a server has migrated the schema.
         - name: worker
-          image: registry.example/stanchion:0.3.0 # REPLACE
+          image: registry.example/stanchion:0.4.0 # REPLACE
           args: [work, --metrics-listen, "0.0.0.0:9464"]
           envFrom:
             - configMapRef: {name: stanchion}
@@ -296,7 +296,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
-              image: registry.example/stanchion:0.3.0 # REPLACE
+              image: registry.example/stanchion:0.4.0 # REPLACE
               command: [sh]
               args: [-c, 'exec /usr/local/bin/stanchion backup "$BACKUPS/$(date -u +%Y-%m-%dT%H%M%SZ)"']
               envFrom:
