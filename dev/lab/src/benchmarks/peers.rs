@@ -95,13 +95,12 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     limits::measure(&mut bench).await?;
     products::measure(&mut bench).await?;
     jobs::measure(&mut bench).await?;
-    search::measure(&bench, options).await?;
-    vendure::measure(&bench, options).await?;
-    let mut report = bench.report;
-    if !report.has_rows() {
-        return Ok(());
+    if bench.report.has_rows() {
+        let report = &mut bench.report;
+        report.section("What is measured", include_str!("peers/measured.md"));
+        report.write(&options.out, "peers")?;
     }
-    report.section("What is measured", include_str!("peers/measured.md"));
-
-    report.write(&options.out, "peers")
+    // These two have reports of their own, so their failure must not lose the rows above.
+    search::measure(&bench, options).await?;
+    vendure::measure(&bench, options).await
 }
