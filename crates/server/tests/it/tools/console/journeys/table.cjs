@@ -326,6 +326,11 @@ exports.bulk = async (user) => {
   await act("Start a sale", ["Mug 06"], async () => {
     await user.fill({ "Discount in percent": "50" });
     await control(user, "Sale start").fill("2090-11-24T09:00");
+    // The new sale ends the running one, so the mug is left out until the user includes it.
+    await user.sees("Customers would pay more at once for 1 product");
+    await user.sees("You have left out all products");
+    await control(user, "Include Mug 06").check();
+    await control(user, "I have checked this, and want to continue").check();
   });
   const scheduled = await user.variant("MUG-06");
   assert.deepEqual([scheduled.price.amount, scheduled.sale.price], [1000, 500]);
