@@ -15,6 +15,8 @@ from waiting import eventually
 
 ROOT = Path(__file__).resolve().parents[2]
 GUIDES = [f"docs/{name}.md" for name in ["clients", "search", "payments", "jobs", "workers", "limits"]]
+# Patterns of what a sample must print, without its quotes and spaces.
+OUTPUT = {"sample_payments_01": r"accept.*\{TENT-1:1\}.*\[MUG-1\]"}
 URL = "http://127.0.0.1:8080"
 LANGUAGES = {
     "ts": (
@@ -73,7 +75,8 @@ def run(language):
         if "Worker(" in path.read_text("utf-8"):
             run_worker(client, command, environment)
         else:
-            subprocess.run(command, env=environment, check=True, timeout=120)
+            output = subprocess.check_output(command, env=environment, text=True, timeout=120)
+            assert re.search(OUTPUT.get(path.stem, ""), re.sub(r"['\s]", "", output)), output
 
 
 {"extract": extract, "run": run}[sys.argv[1]](sys.argv[2])
