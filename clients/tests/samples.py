@@ -15,8 +15,8 @@ from waiting import eventually
 
 ROOT = Path(__file__).resolve().parents[2]
 GUIDES = [f"docs/{name}.md" for name in ["clients", "search", "payments", "jobs", "workers", "limits"]]
-# Patterns of what a sample must print, without its quotes and spaces.
-OUTPUT = {"sample_payments_01": r"accept.*\{TENT-1:1\}.*\[MUG-1\]"}
+# Patterns that the samples must print, without their quotes and spaces. This one is the payment guide's refund and review.
+OUTPUT = [r"accept.*\{TENT-1:1\}.*\[MUG-1\]"]
 URL = "http://127.0.0.1:8080"
 LANGUAGES = {
     "ts": (
@@ -69,6 +69,7 @@ def run(language):
     client = Stanchion(os.environ["BASE"], api_key=os.environ["KEY"])
     create_shop(client)
     environment = {**os.environ, "STANCHION_KEY": os.environ["KEY"], "WEBHOOK_SECRET": "whsec_c2VjcmV0"}
+    outputs = []
     for path in sorted(Path().glob("sample_*.js" if language == "ts" else "sample_*.py")):
         print(f"== {path}", flush=True)
         command = ["node" if language == "ts" else "python", path]
@@ -76,7 +77,10 @@ def run(language):
             run_worker(client, command, environment)
         else:
             output = subprocess.check_output(command, env=environment, text=True, timeout=120)
-            assert re.search(OUTPUT.get(path.stem, ""), re.sub(r"['\s]", "", output)), output
+            print(output, end="", flush=True)
+            outputs.append(re.sub(r"['\s]", "", output))
+    for pattern in OUTPUT:
+        assert any(re.search(pattern, output) for output in outputs), f"no sample has printed {pattern}"
 
 
 {"extract": extract, "run": run}[sys.argv[1]](sys.argv[2])
