@@ -130,7 +130,8 @@ fn the_limiters_come_out_in_the_order_of_the_lab() {
     assert_ascending(&ours, 2, &["leases", "one Redis"]);
     assert_ascending(&lab, 1, &["leases | 4", "central | 4"]);
     assert_ascending(&ours, 3, &["gossip", "one Redis", "leases"]);
-    assert_ascending(&lab, 2, &["gossip | 4", "central | 4", "leases | 4"]);
+    assert_ascending(&lab, 2, &["gossip | 4", "leases | 4", "central | 4"]);
+    assert_ascending(&lab, 2, &["gossip | 8", "central | 8", "leases | 8"]);
     assert_ascending(&ours, 4, &["gossip", "leases", "one Redis"]);
     assert_ascending(&lab, 4, &["gossip | 4", "leases | 4", "central | 4"]);
 
