@@ -60,6 +60,8 @@ class User {
 
   async watch() {
     this.page.setDefaultTimeout(DEADLINE_MS);
+    // Chromium can miss a request just after the first route is added or the last one is removed. This one keeps the interception on.
+    await this.page.context().route("**/never", (route) => route.abort());
     this.page.on("pageerror", (error) => this.faults.push(error));
     this.page.on("dialog", (question) => {
       if (this.expectsQuestion) return;
