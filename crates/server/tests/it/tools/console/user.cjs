@@ -199,6 +199,12 @@ class User {
     await dialog.waitForElementState("hidden");
   }
 
+  /** Waits for a bulk action's button and then for its list of products. That list moves the button, so an earlier click could miss. */
+  async seesPreview(action) {
+    await this.button(action, this.dialog).waitFor();
+    await this.dialog.locator(".previewed table").waitFor();
+  }
+
   /** Runs an action that saves the product page, and waits until the page shows the saved product. */
   async saves(action = () => this.press("Save changes")) {
     const form = await this.page.locator(".product-form").elementHandle();

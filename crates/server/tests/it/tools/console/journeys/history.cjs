@@ -224,6 +224,7 @@ exports.mistake = async (user) => {
   await page.getByLabel("Change", { exact: true }).selectOption("Set to");
   await user.fill({ "Percentage or amount": 10 });
   await user.sees("This affects 5,000 variants", user.dialog);
+  await user.seesPreview("Change 5,000 variants");
   await user.audit();
   // The warning has to be confirmed.
   await user.press("Change 5,000 variants");
@@ -273,6 +274,7 @@ async function stopADeletion(user) {
   await user.press("Select all that match");
   await user.sees("1,250 selected");
   await user.press("Delete");
+  await user.seesPreview("Delete 1,250 products");
   await Promise.all([
     page.waitForResponse("**/v1/actions"),
     user.press("Delete 1,250 products"),

@@ -235,6 +235,7 @@ exports.marketActions = async (user) => {
   }
   async function finish() {
     const table = await user.page.locator(".sheet").elementHandle();
+    await user.seesPreview("Change 2 variants");
     await user.confirm("Change 2 variants");
     await table.waitForElementState("hidden");
   }
@@ -309,6 +310,7 @@ exports.raisingSale = async (user) => {
   await user.fill({ "Discount in percent": 60 });
   await user.button("Change 3 variants").waitFor();
   await user.fill({ "Discount in percent": 10 });
+  await user.seesPreview("Change 1 variant");
   await user.confirm("Change 1 variant");
   assert.deepEqual(await prices(user, "ch"), [1290, 3690]);
 

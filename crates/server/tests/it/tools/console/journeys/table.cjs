@@ -290,9 +290,9 @@ exports.bulk = async (user) => {
     await user.press(title);
     await user.dialog.waitFor();
     await fill?.();
-    await user.dialog
-      .getByRole("button", { name: /^(Change|Delete) \d/ })
-      .click();
+    const start = /^(Change|Delete) \d/;
+    await user.seesPreview(start);
+    await user.press(start, user.dialog);
     await finish?.();
     await user.button("Deselect").waitFor({ state: "hidden" });
   }
