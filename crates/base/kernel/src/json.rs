@@ -1,5 +1,6 @@
 //! Errors of JSON documents in the terms of JSON.
 
+mod fields;
 mod strict;
 
 use std::borrow::Cow;
@@ -11,6 +12,8 @@ use serde_json::error::Category;
 use serde_path_to_error::{Path, Segment};
 
 use strict::Strict;
+
+pub use fields::field_names;
 
 /// Message for a missing field.
 pub const REQUIRED: &str = "is required";
@@ -268,6 +271,13 @@ mod tests {
             message: "is a duplicate".to_owned(),
         };
         assert_eq!(duplicate, expected);
+    }
+
+    #[test]
+    fn only_a_struct_has_field_names() {
+        let names = field_names::<Parcel>();
+        assert_eq!(names, ["weight", "size", "labels", "inner"]);
+        assert!(field_names::<Size>().is_empty());
     }
 
     #[test]

@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 
+mod address;
 mod atomic_file;
 mod author;
 mod backoff;
@@ -16,6 +17,7 @@ pub mod settings;
 pub mod temporary;
 mod timestamp;
 
+pub use address::client_network;
 pub use atomic_file::AtomicFile;
 pub use author::Author;
 pub use backoff::{Backoff, Jitter};

@@ -58,7 +58,7 @@ impl StoreConfig {
             write_queue: 1024,
             max_bytes: 0,
             feed_poll: Duration::from_millis(250),
-            feed_retention: Duration::from_hours(24),
+            feed_retention: Duration::from_hours(7 * 24),
             secret: None,
         }
     }

@@ -77,13 +77,17 @@ pub enum StoreError {
     /// This binary can neither use nor migrate the schema.
     #[error("the database {0}")]
     Incompatible(Incompatible),
-    /// A migration did not get its locks in time. The text describes their holder. Earlier steps
-    /// stay applied.
+    /// A migration did not get its locks in time. The text describes their holder.
     #[error(
         "the migration gave up after waiting {minutes} minutes for {0}: let it finish or end it, then run `stanchion migrate` again",
         minutes = MAX_WAIT.as_secs() / 60
     )]
     MigrationBlocked(String),
+    /// Nothing was migrated, because processes with these names use the old schema.
+    #[error(
+        "cannot migrate while an earlier release uses the database ({0}): stop all its servers and workers, make a backup, and try again"
+    )]
+    InUse(String),
     /// The SQLite file could not be copied before an upgrade, so it was not migrated.
     #[error(
         "cannot copy the database to {} before its upgrade ({reason}): nothing was migrated, so check the directory's free space and \

@@ -8,8 +8,8 @@
 //! writer, and the position is the number of the last row.
 //!
 //! A position is valid only within one *incarnation* of the database, which is a number that
-//! identifies an unbroken history of commits. The incarnation changes after a restore, and after a
-//! failover that may have lost commits.
+//! identifies an unbroken history of commits. The incarnation changes after a restore, after
+//! `pg_upgrade`, and after a failover that may have lost commits.
 //!
 //! Consumers poll the table. A hint (`NOTIFY`, or a signal within the process) only starts the next
 //! poll earlier. A [`Follower`] runs that loop for a cache or an index.
@@ -26,6 +26,7 @@ mod position;
 mod promotion;
 mod prune;
 mod tail;
+mod unread;
 
 use std::borrow::Cow;
 

@@ -20,6 +20,12 @@ impl Store {
         send.bind_duration(lifetime).execute(self).await
     }
 
+    /// Withdraws all announcements before they expire. Call it only if no server is running.
+    pub async fn clear_heartbeats(&self) -> Result<(), StoreError> {
+        let clear = Query::new("heartbeat_clear", "DELETE FROM stanchion_store.heartbeats");
+        clear.execute(self).await
+    }
+
     /// Whether the last heartbeat for `service` is still within its lifetime.
     pub async fn has_heartbeat(&self, service: &str) -> Result<bool, StoreError> {
         let sql = "SELECT service FROM stanchion_store.heartbeats WHERE service = $1 AND expires_at > now()";

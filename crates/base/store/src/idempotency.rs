@@ -5,12 +5,15 @@ use std::time::Duration;
 
 use rusqlite::{Connection, OptionalExtension as _};
 
-use crate::postgres::{InTransaction as _, PgQuery, PgTransaction, query, query_as};
+use crate::postgres::{
+    Executor as _, InTransaction as _, PgQuery, PgTransaction, Pipeline, query, query_as,
+};
 use crate::store::{Backend, Store};
 use crate::{StoreError, Tx, TxKind};
 
 const CLAIM_SQLITE: &str = include_str!("idempotency/claim_sqlite.sql");
 const CLAIM_POSTGRES: &str = include_str!("idempotency/claim_postgres.sql");
+const CLAIM_SHARED_POSTGRES: &str = include_str!("idempotency/claim_shared_postgres.sql");
 const STORE_POSTGRES: &str = include_str!("idempotency/store_postgres.sql");
 const SELECT_SQLITE: &str = "SELECT fingerprint, status, headers, body FROM stanchion_store_idempotency WHERE caller = ?1 AND route = ?2 AND key = ?3";
 const SELECT_POSTGRES: &str = "SELECT fingerprint, status::bigint, headers, body FROM stanchion_store.idempotency WHERE caller = $1 AND route = $2 AND key = $3";
@@ -43,6 +46,17 @@ pub struct StoredResponse {
     pub body: Vec<u8>,
 }
 
+impl StoredResponse {
+    /// Returns what a [shared key](IdempotencyKey::shared) stores in place of a response.
+    pub fn empty() -> Self {
+        Self {
+            status: 200,
+            headers: "{}".to_owned(),
+            body: Vec::new(),
+        }
+    }
+}
+
 /// Result of a claim.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Claim {
@@ -58,6 +72,28 @@ pub enum Claim {
 type StoredRow = (Vec<u8>, Option<i64>, Option<String>, Option<Vec<u8>>);
 
 impl IdempotencyKey {
+    /// Returns the key that all callers share who send this same request with this same key.
+    ///
+    /// A client that has got a new API key between two attempts is another caller. A write that
+    /// must not happen twice therefore also stores this key, without its response. Callers who
+    /// merely use the same key for different requests still do not meet.
+    #[must_use]
+    pub fn shared(&self) -> Self {
+        let hash = u128::from_be_bytes(std::array::from_fn(|index| self.fingerprint[index]));
+        Self {
+            caller: format!("request:{hash:032x}"),
+            ..self.clone()
+        }
+    }
+
+    /// Like [`IdempotencyKey::shared`], for requests that differ but have the same `effect`.
+    #[must_use]
+    pub fn shared_by(&self, effect: &str) -> Self {
+        let mut key = self.clone();
+        key.fingerprint = blake3::hash(effect.as_bytes()).into();
+        key.shared()
+    }
+
     /// Claims the key for this request, and remembers it for the duration `keep`. On PostgreSQL
     /// this waits for a concurrent transaction with the same key.
     ///
@@ -74,6 +110,49 @@ impl IdempotencyKey {
                     .await
             }
             TxKind::Postgres(tx) => self.claim_postgres(tx, keep_us).await,
+        }
+    }
+
+    /// Like [`IdempotencyKey::claim`], and also stores the [shared key](IdempotencyKey::shared),
+    /// without a further round trip. Returns `None` if another caller has stored that first. Commit
+    /// the transaction only if the key is [fresh](Claim::Fresh).
+    ///
+    /// # Errors
+    /// Those of [`IdempotencyKey::claim`].
+    pub async fn claim_for_all_callers(
+        &self,
+        tx: &mut Tx,
+        keep: Duration,
+    ) -> Result<Option<Claim>, StoreError> {
+        let keep_us = micros(keep);
+        let shared = self.shared();
+        match tx.kind() {
+            TxKind::Sqlite(tx, clock) => {
+                let key = self.clone();
+                let now = clock.now().as_micros();
+                let claim = move |connection: &Connection| {
+                    let claim = key.claim_sqlite(connection, now, keep_us)?;
+                    if claim == Claim::Fresh {
+                        if shared.claim_sqlite(connection, now, keep_us)? != Claim::Fresh {
+                            return Ok(None);
+                        }
+                        shared.respond_sqlite(connection, &StoredResponse::empty())?;
+                    }
+                    Ok(Some(claim))
+                };
+                tx.run(claim).await
+            }
+            TxKind::Postgres(tx) => {
+                Box::pin(tx.begin()).await?;
+                let mut claims = Pipeline::new();
+                let own = claims.add(self.claim_query(CLAIM_POSTGRES, keep_us));
+                let shared = claims.add(shared.claim_query(CLAIM_SHARED_POSTGRES, keep_us));
+                let claimed = tx.send(claims).await?;
+                if claimed.rows_affected(&own) == 0 {
+                    return self.read_postgres(tx).await.map(Some);
+                }
+                Ok((claimed.rows_affected(&shared) == 1).then_some(Claim::Fresh))
+            }
         }
     }
 
@@ -111,13 +190,21 @@ impl IdempotencyKey {
     ) -> Result<Claim, StoreError> {
         // The claim writes, so it cannot travel with `BEGIN`.
         Box::pin(tx.begin()).await?;
-        let claim = self
-            .identify(query(CLAIM_POSTGRES))
-            .bind(self.fingerprint)
-            .bind(keep_us);
+        let claim = self.claim_query(CLAIM_POSTGRES, keep_us);
         if claim.execute(&mut *tx).await? == 1 {
             return Ok(Claim::Fresh);
         }
+        self.read_postgres(tx).await
+    }
+
+    fn claim_query(&self, sql: &'static str, keep_us: i64) -> PgQuery {
+        self.identify(query(sql))
+            .bind(self.fingerprint)
+            .bind(keep_us)
+    }
+
+    /// Reads a key that could not be claimed.
+    async fn read_postgres(&self, tx: &mut PgTransaction) -> Result<Claim, StoreError> {
         let select = self.identify(query_as(SELECT_POSTGRES));
         self.judge(select.fetch_optional(tx).await?)
     }

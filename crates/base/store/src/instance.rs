@@ -1,3 +1,6 @@
+use std::os::unix::fs::MetadataExt as _;
+use std::time::UNIX_EPOCH;
+
 use stanchion_kernel::{Entropy, Ids, Uuid};
 
 use crate::feed::{Start, position_at};
@@ -13,7 +16,10 @@ const ENSURE_POSTGRES: &str = "INSERT INTO stanchion_store.instance (id, secret,
 const SELECT_POSTGRES: &str = "SELECT id, secret FROM stanchion_store.instance";
 const RENEW_SQLITE: &str = "UPDATE stanchion_store_instance SET id = ?2 WHERE id = ?1";
 const RENEW_POSTGRES: &str = include_str!("instance/renew_postgres.sql");
-const CLEAR_FEED: &str = include_str!("instance/clear_feed_postgres.sql");
+const IS_DUMP: &str = include_str!("instance/is_dump_postgres.sql");
+const ADOPT_FEED: &str = include_str!("instance/adopt_feed_postgres.sql");
+const DATABASE_OID: &str = "SELECT oid::text FROM pg_database WHERE datname = current_database()";
+const CLEAR_TIMELINES: &str = "DELETE FROM stanchion_store.timelines";
 
 /// Secret of a database. All servers on it see the same one; a new database has a new one.
 #[derive(Clone)]
@@ -58,8 +64,35 @@ impl Store {
         Ok((id, secret))
     }
 
-    fn new_id(&self) -> Uuid {
+    pub(crate) fn new_id(&self) -> Uuid {
         Ids::new(self.clock().clone(), Entropy::system()).next()
+    }
+
+    /// Whether the database was loaded from a dump of PostgreSQL, and no process has made it
+    /// [ready](Store::ready) since. Call it only if the database [is writable](Store::is_writable).
+    pub async fn is_new_from_dump(&self) -> Result<bool, StoreError> {
+        let Backend::Postgres(postgres) = self.backend() else {
+            return Ok(false);
+        };
+        let read = query_scalar(IS_DUMP).fetch_optional(postgres.pool());
+        Ok(postgres.timed("is_dump", read).await?.unwrap_or(false))
+    }
+
+    /// Describes the SQLite file, or the database within its cluster. A copy of the file and a
+    /// clone of the database get another text. A standby, a disk snapshot and the result of
+    /// `pg_upgrade` do not.
+    pub async fn location(&self) -> Result<String, StoreError> {
+        match self.backend() {
+            Backend::Sqlite(sqlite) => describe_file(sqlite).await.map_err(|error| {
+                let path = sqlite.path().display();
+                StoreError::Unavailable(format!("cannot read {path}: {error}"))
+            }),
+            Backend::Postgres(postgres) => {
+                let read = query_scalar(DATABASE_OID).fetch_one(postgres.pool());
+                let oid: String = postgres.timed("location", read).await?;
+                Ok(format!("postgres database {oid}"))
+            }
+        }
     }
 
     /// Gives the database a new incarnation, as after a restore. Consumers of the change feed are
@@ -90,24 +123,44 @@ impl Store {
     }
 }
 
-/// Also clears a feed from a dump, whose entries have the transaction ids of another cluster. A
-/// database that has only lost commits keeps its feed, because subscribers still wait for those
-/// entries.
+/// Identifies a SQLite file by properties that a copy does not share.
+pub(crate) async fn describe_file(sqlite: &Sqlite) -> std::io::Result<String> {
+    let file = tokio::fs::metadata(sqlite.path()).await?;
+    // The number of the device can change at a restart of the machine. Some file systems do not
+    // record the creation.
+    let created = file
+        .created()
+        .ok()
+        .and_then(|at| at.duration_since(UNIX_EPOCH).ok());
+    let created = created.unwrap_or_default().as_nanos();
+    Ok(format!("sqlite file {}/{created}", file.ino()))
+}
+
+/// The feed keeps its entries in every case, because subscribers still wait for them.
 async fn renew_postgres(
     postgres: &Postgres,
     instance: Uuid,
     new: Uuid,
 ) -> Result<bool, StoreError> {
     let mut tx = postgres.begin().await?;
+    let is_dump: bool = query_scalar(IS_DUMP).fetch_one(&mut tx).await?;
     let renew = query_scalar(RENEW_POSTGRES).bind(instance).bind(new);
-    let was_copied: Option<bool> = renew.fetch_optional(&mut tx).await?;
-    if was_copied == Some(true) {
+    let renewed: Option<bool> = renew.fetch_optional(&mut tx).await?;
+    let Some(has_moved) = renewed else {
+        tx.rollback().await?;
+        return Ok(false);
+    };
+    if has_moved || is_dump {
+        // Each cluster numbers its timelines from 1.
+        script(CLEAR_TIMELINES).execute(&mut tx).await?;
+    }
+    if is_dump {
         // A restored feed can be large.
         tx.allow_long_work().await?;
-        script(CLEAR_FEED).execute(&mut tx).await?;
+        script(ADOPT_FEED).execute(&mut tx).await?;
     }
     tx.commit().await?;
-    Ok(was_copied.is_some())
+    Ok(true)
 }
 
 async fn ensure_sqlite(

@@ -32,8 +32,8 @@ pub use error::StoreError;
 pub use feed::Listener;
 pub use instance::Instance;
 pub use migrate::{
-    Incompatible, MIGRATIONS, Migration, MigrationHistory, Migrations, PendingMigration, Release,
-    Upgrade,
+    Incompatible, MIGRATIONS, Migration, MigrationHistory, Migrations, PendingMigration, Registry,
+    Release, Upgrade,
 };
 pub use postgres::{Postgres, StoredTime};
 pub use reserved::Reserved;

@@ -3,6 +3,7 @@
 mod apply_postgres;
 mod apply_sqlite;
 mod history;
+mod registry;
 mod release;
 
 use std::fmt;
@@ -11,13 +12,15 @@ use std::time::Duration;
 
 use crate::store::{Backend, Store};
 use crate::{Postgres, StoreError, postgres};
+use registry::when_unused;
 
 pub use history::{Incompatible, MigrationHistory};
+pub use registry::Registry;
 pub use release::Release;
 
-/// Time after which a step stops trying to get its locks.
+/// Time after which a migration stops trying to get its locks.
 pub(crate) const MAX_WAIT: Duration = Duration::from_mins(10);
-/// Pause between two attempts, in which the delayed requests catch up.
+/// Pause between two attempts, in which the delayed sessions catch up.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// Builds a crate's [`Migrations`] from the names of its SQL files, such as `0002_subtitle`.
@@ -47,11 +50,12 @@ pub const MIGRATIONS: Migrations = migrations! {
     steps: [
         "0001_init",
         "0002_pending",
+        "0003_object_store",
+        "0004_object_heartbeats",
     ],
 };
 
-/// Schema of one crate. A step either adds to the schema or removes from it, never both, because
-/// servers of the previous release keep running during an upgrade.
+/// Schema of one crate.
 #[derive(Clone, Copy, Debug)]
 pub struct Migrations {
     /// Name of the crate. Its tables are in the schema `stanchion_<component>`, or have the prefix
@@ -71,12 +75,7 @@ impl Migrations {
     }
 }
 
-/// One step. It is applied once, in a transaction.
-///
-/// On PostgreSQL, a step that starts with the line `-- no-transaction` runs outside of one. It must
-/// be a single statement that blocks neither reads nor writes and can be repeated after a crash,
-/// such as `CREATE INDEX CONCURRENTLY IF NOT EXISTS`. An invalid index from an earlier attempt is
-/// dropped first.
+/// One step. It is applied once, in one transaction with all other missing steps.
 #[derive(Clone, Copy, Debug)]
 pub struct Migration {
     /// 1, 2, 3, … without gaps.
@@ -99,11 +98,6 @@ impl Migration {
             (Ok(version), b"_") => Self { version, name, sql },
             _ => panic!("name a migration like `0002_subtitle`"),
         }
-    }
-
-    /// Whether the step runs in a transaction.
-    pub fn is_transactional(&self) -> bool {
-        !self.sql.starts_with("-- no-transaction")
     }
 
     fn checksum(&self) -> String {
@@ -147,29 +141,37 @@ impl Store {
         } else {
             self.check_schema(&schema).await?;
         }
-        self.warn_of_newer_schema(&schema).await?;
         self.ready().await
     }
 
-    /// Applies all missing steps in order and returns their number.
+    /// Applies all missing steps in one transaction, and returns their number. Stop all processes
+    /// that use the old schema first.
     ///
-    /// Several processes can migrate at the same time. A step that cannot get its locks quickly
-    /// backs off, so that other queries do not queue up behind it, and keeps retrying for ten
-    /// minutes. If the next release has already applied steps that this build does not know, they
-    /// are ignored, because each step is compatible with the release before it.
+    /// Several processes can migrate at the same time. A migration that cannot get its locks
+    /// quickly backs off, so that other queries do not queue up behind it, and keeps retrying for
+    /// ten minutes.
     ///
     /// # Errors
-    /// [`StoreError::Incompatible`] before any step is applied, [`StoreError::MigrationBlocked`],
-    /// or another error of the database.
+    /// [`StoreError::Incompatible`], [`StoreError::MigrationBlocked`], or another error of the
+    /// database.
     pub async fn migrate(&self, sets: &[Migrations]) -> Result<usize, StoreError> {
-        Ok(self.apply_pending(sets, None).await?.applied)
+        Ok(self.apply_pending(sets, None, None).await?.applied)
     }
 
-    /// Like [`Store::migrate`], but first copies a SQLite file to [`Store::upgrade_copy_path`].
-    /// Pass all crates in one call, because each copy replaces the previous one.
-    pub async fn upgrade(&self, sets: &[Migrations]) -> Result<Upgrade, StoreError> {
+    /// Like [`Store::migrate`], but first checks that no process in `registry` is running, and
+    /// copies a SQLite file to [`Store::upgrade_copy_path`]. Pass all crates in one call, because
+    /// each copy replaces the previous one.
+    ///
+    /// # Errors
+    /// [`StoreError::InUse`] as soon as a registration is renewed, and those of [`Store::migrate`].
+    pub async fn upgrade(
+        &self,
+        sets: &[Migrations],
+        registry: Registry,
+    ) -> Result<Upgrade, StoreError> {
         let copy = self.upgrade_copy_path();
-        self.apply_pending(sets, copy.as_deref()).await
+        self.apply_pending(sets, Some(registry), copy.as_deref())
+            .await
     }
 
     /// Returns the path of the copy from before the last upgrade; `None` for PostgreSQL.
@@ -183,6 +185,7 @@ impl Store {
     async fn apply_pending(
         &self,
         sets: &[Migrations],
+        registry: Option<Registry>,
         copy: Option<&Path>,
     ) -> Result<Upgrade, StoreError> {
         // A pooler can have short timeouts.
@@ -198,10 +201,11 @@ impl Store {
                 if self.pending_migrations(sets).await?.is_empty() {
                     return Ok(Upgrade::default());
                 }
-                return apply_sqlite::apply(sqlite, sets, copy, self.clock()).await;
+                let attempt = || apply_sqlite::apply(self, sqlite, sets, registry, copy);
+                return when_unused(attempt).await;
             }
         };
-        let applied = apply_postgres::apply(postgres, sets).await?;
+        let applied = when_unused(|| apply_postgres::apply(postgres, sets, registry)).await?;
         Ok(Upgrade {
             applied,
             copy: None,
@@ -230,11 +234,13 @@ impl Store {
                 };
                 sqlite.read("applied_migrations", read).await
             }
-            Backend::Postgres(postgres) => apply_postgres::history(postgres, sets).await,
+            Backend::Postgres(postgres) => {
+                apply_postgres::history(&mut postgres.acquire().await?, sets).await
+            }
         }
     }
 
-    /// Checks that every step of `sets` has been applied.
+    /// Checks that exactly the steps of `sets` have been applied.
     ///
     /// # Errors
     /// [`StoreError::Incompatible`], or else [`StoreError::SchemaTooOld`] for the first crate with
@@ -253,41 +259,6 @@ impl Store {
                     release: history.release().cloned(),
                 });
             }
-        }
-        Ok(())
-    }
-
-    /// Returns a warning if the database has steps that `sets` lack, as it does during a rolling
-    /// upgrade and after a rollback.
-    pub async fn describe_newer_schema(
-        &self,
-        sets: &[Migrations],
-    ) -> Result<Option<String>, StoreError> {
-        let history = self.migration_history(sets).await?;
-        let mut newer = Vec::new();
-        for set in sets {
-            let component = set.component;
-            let known = self.latest_version(set);
-            let found = history.version(component);
-            if found > known {
-                newer.push(format!(
-                    "`{component}` has version {found} instead of {known}"
-                ));
-            }
-        }
-        let release = history.release().filter(|_| !newer.is_empty());
-        Ok(release.map(|release| {
-            format!(
-                "the schema is newer than this binary ({}): it works, but upgrade to Stanchion {release} before any later release",
-                newer.join(", ")
-            )
-        }))
-    }
-
-    /// Logs the warning of [`Store::describe_newer_schema`].
-    pub async fn warn_of_newer_schema(&self, sets: &[Migrations]) -> Result<(), StoreError> {
-        if let Some(warning) = self.describe_newer_schema(sets).await? {
-            tracing::warn!("{warning}");
         }
         Ok(())
     }

@@ -18,10 +18,14 @@
 //! writes the object again. No transaction waits for the object store. The grace period protects
 //! readers that know a key without a reference, and staged objects that are still being written.
 //!
+//! All servers of a database must use the same object store. See [`Objects::record_identity`].
+//!
 //! Only the database that owns the object store deletes objects. A copy of that database, or
 //! another database that uses the same object store, deletes nothing. See [`Objects::claim`].
 
 mod error;
+mod heartbeat;
+mod identity;
 mod inbox;
 mod key;
 mod owner;
@@ -173,15 +177,39 @@ impl Objects {
         url: &str,
         settings: &[(String, String)],
     ) -> Result<Self, ObjectsError> {
-        let (objects, prefix) = place::open(url, settings, SETTING)?;
-        Ok(Self {
+        Ok(Self::on(store, url, place::open(url, settings, SETTING)?))
+    }
+
+    /// Like [`Objects::open`], but creates a missing directory only if the database has no objects.
+    /// Otherwise the directory is probably on a volume that is not mounted, and requests fail until
+    /// it appears.
+    ///
+    /// # Errors
+    /// Those of [`Objects::open`], and errors of the database.
+    pub async fn attach(
+        store: &Store,
+        url: &str,
+        settings: &[(String, String)],
+    ) -> Result<Self, ObjectsError> {
+        match place::missing_directory(url) {
+            Some(directory) if Self::has_references(store).await? => Ok(Self::on(
+                store,
+                url,
+                place::open_missing(directory, SETTING)?,
+            )),
+            _ => Self::open(store, url, settings),
+        }
+    }
+
+    fn on(store: &Store, url: &str, (objects, prefix): place::Place) -> Self {
+        Self {
             store: store.clone(),
             objects,
             prefix,
             directory: place::directory(url).map(PathBuf::from),
             timeout: TIMEOUT,
             breaker: breaker(store, TIMEOUT),
-        })
+        }
     }
 
     /// Sets the timeout for the start of a read, and for a write of up to 5 MiB, with all retries.

@@ -31,6 +31,7 @@
 //! [`PgQuery::expect_rows`].
 
 mod connection;
+mod durability;
 mod error;
 #[cfg(feature = "sqlx")]
 mod foreign;

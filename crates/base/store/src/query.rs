@@ -290,7 +290,7 @@ impl Query {
             })
     }
 
-    fn on_sqlite<T>(
+    pub(crate) fn on_sqlite<T>(
         self,
         store: &Store,
         convert: Convert<T>,

@@ -112,6 +112,13 @@ impl Store {
         Ok(())
     }
 
+    /// Like [`Store::ready`], for a process that does not follow the change feed. It gets no
+    /// incarnation, and leaves a [new dump](Store::is_new_from_dump) as it is.
+    pub async fn ready_without_feed(&self) -> Result<(), StoreError> {
+        let _already_set = self.0.instance.set(self.read_instance().await?);
+        Ok(())
+    }
+
     /// Returns the database's *incarnation*, a number that identifies an unbroken history of
     /// commits. It changes whenever row versions may have gone backward: after a restore, after a
     /// failover that may have lost commits, or if the database is replaced. Every `ETag` includes

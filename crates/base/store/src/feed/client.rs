@@ -1,3 +1,5 @@
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::Timestamp;
 
@@ -9,6 +11,8 @@ use crate::{Backend, Cursors, Store, StoreError};
 /// Purpose of the key for cursors.
 const CURSOR_CONTEXT: &str = "stanchion 2026-12 change feed cursor check";
 const FINGERPRINT: [u8; 16] = [0; 16];
+/// Largest step back of the database's clock that a search by time allows for.
+const MAX_CLOCK_STEP: Duration = Duration::from_hours(1);
 
 /// Position in the change feed, for a client that pages through it with [`Store::changes`] and
 /// stores its own progress.
@@ -19,6 +23,20 @@ impl ClientPosition {
     /// The position of a client that starts on a standby, where the feed cannot be read.
     /// [`Store::changes`] fails until the promotion, and then reports missing changes.
     pub const UNKNOWN: Self = Self(Position::UNKNOWN);
+
+    /// Returns the position of a client in a restored database, whose feed it has read up to the
+    /// entry `seq`. [`Store::changes`] reports missing changes, and [`Store::position_after_gap`]
+    /// then continues after that entry.
+    pub fn restored(seq: i64) -> Self {
+        Self(Position::restored(seq))
+    }
+
+    /// Like [`ClientPosition::restored`], for a client that waits for the entry `first_unread`, or
+    /// for none. `last_seq` is the number of the feed's last entry, or 0.
+    pub fn restored_before(first_unread: Option<i64>, last_seq: i64) -> Self {
+        let last_read = first_unread.map_or(last_seq, |first| first.saturating_sub(1));
+        Self::restored(last_read.min(last_seq))
+    }
 
     /// Returns the incarnation of the database, within which the numbers of entries are unique.
     pub fn incarnation(&self) -> u64 {
@@ -54,15 +72,32 @@ impl Store {
     /// Returns a position from which a client reads every change in the feed that was made at
     /// `time` or later. It may also get a few earlier changes.
     ///
-    /// It reads the whole feed, because an index on the time would slow down every write for the
-    /// sake of a rare call.
+    /// It reads the feed backward from its end, so the cost grows with the changes since `time`. An
+    /// index on the time would slow down every write for the sake of a rare call.
     pub async fn position_before(&self, time: Timestamp) -> Result<ClientPosition, StoreError> {
+        let old_seq = self.last_entry_long_before(time).await?;
+        self.rewind(old_seq, time).await
+    }
+
+    /// Returns a number up to which all entries are older than `time`.
+    async fn last_entry_long_before(&self, time: Timestamp) -> Result<i64, StoreError> {
+        let time = time.saturating_sub(MAX_CLOCK_STEP);
+        match self.backend() {
+            Backend::Sqlite(sqlite) => poll_sqlite::last_before(sqlite, time).await,
+            Backend::Postgres(postgres) => poll_postgres::last_before(postgres, time).await,
+        }
+    }
+
+    /// Returns the position before the entries after `seq` that were written since `time`.
+    async fn rewind(&self, seq: i64, time: Timestamp) -> Result<ClientPosition, StoreError> {
         // This position comes first, so that it is before the changes that the next query does not
         // see.
         let newest = position_at(self, Start::Now).await?;
         let position = match self.backend() {
-            Backend::Sqlite(sqlite) => poll_sqlite::rewind(sqlite, newest, time).await?,
-            Backend::Postgres(postgres) => poll_postgres::rewind(postgres, newest, time).await?,
+            Backend::Sqlite(sqlite) => poll_sqlite::rewind(sqlite, newest, seq, time).await?,
+            Backend::Postgres(postgres) => {
+                poll_postgres::rewind(postgres, newest, seq, time).await?
+            }
         };
         Ok(ClientPosition(position))
     }
@@ -83,15 +118,17 @@ impl Store {
         if newest.incarnation == lost.incarnation || *lost == Position::UNKNOWN {
             return Ok(ClientPosition(newest));
         }
+        if let Some(seq) = lost.restored_seq() {
+            return self.rewind(seq, Timestamp::from_micros(0)).await;
+        }
+        let read_until = Timestamp::from_micros(lost.seen.newest.at_us);
         match self.backend() {
             Backend::Postgres(postgres) if !lost.seen.snapshot.is_empty() => {
-                let position = poll_postgres::rewind_to_lost(postgres, newest, lost);
+                let old_seq = self.last_entry_long_before(read_until).await?;
+                let position = poll_postgres::rewind_to_lost(postgres, newest, lost, old_seq);
                 position.await.map(ClientPosition)
             }
-            _ => {
-                self.position_before(Timestamp::from_micros(lost.seen.newest.at_us))
-                    .await
-            }
+            _ => self.position_before(read_until).await,
         }
     }
 

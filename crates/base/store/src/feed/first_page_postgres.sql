@@ -8,8 +8,9 @@ FROM (
         log.timeline,
         log.written,
         log.replayed,
+        -- Behind a pooler, this can read `off`, which is raised to `on` for each commit.
         current_setting('synchronous_standby_names') <> ''
-            AND current_setting('synchronous_commit') NOT IN ('off', 'local') AS is_synchronous,
+            AND current_setting('synchronous_commit') <> 'local' AS is_synchronous,
         -- The timeline changes after a failover and after a restore to an earlier point. So does
         -- the start time, which replaces an unknown timeline, but it also changes with each
         -- restart.
@@ -22,7 +23,8 @@ FROM (
             ),
             (SELECT oid FROM pg_database WHERE datname = current_database())
         ) AS history,
-        -- A row from a dump was written by another transaction than the one in the row.
+        -- A row from a dump was written by another transaction than the one in the row. After
+        -- `pg_upgrade`, only the cluster differs.
         coalesce(i.written_by::xid = i.xmin AND i.cluster = coalesce(cluster.id, i.tableoid::bigint), false) AS is_original,
         pg_current_snapshot()::text AS snapshot,
         coalesce(greatest(newest.xid, p.pruned_by)::text::bigint, 0) AS newest_xid,

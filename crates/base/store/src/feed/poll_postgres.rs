@@ -18,14 +18,16 @@ use stanchion_kernel::{Timestamp, Uuid};
 use super::position::{Newest, Position, Reading, Seen, Start, incarnation, until};
 use super::promotion::Log;
 use super::{Change, Entry, Kind, Read};
-use crate::postgres::{PgRow, query, query_scalar};
+use crate::postgres::{PgRow, query, query_as, query_scalar};
 use crate::{Postgres, Store, StoreError};
 
 const FIRST_PAGE: &str = include_str!("first_page_postgres.sql");
 const NEXT_PAGE: &str = include_str!("next_page_postgres.sql");
 const LEFT_OUT: &str = include_str!("left_out_postgres.sql");
 const LAST_COMMON: &str = include_str!("last_common_postgres.sql");
-const FIRST_SINCE: &str = "SELECT min(xid::text::bigint) FROM stanchion_store.feed WHERE at >= $1";
+const FIRST_SINCE: &str = include_str!("first_since_postgres.sql");
+const LAST_BEFORE: &str =
+    "SELECT seq FROM stanchion_store.feed WHERE at < $1 ORDER BY seq DESC LIMIT 1";
 const HAS_TIMELINE: &str = "SELECT stanchion_store.timeline() IS NOT NULL";
 
 /// State of the feed, which is the first row of the first page.
@@ -134,34 +136,52 @@ pub(super) async fn start(
     })
 }
 
-/// Moves a position back before the transactions with entries since `time`.
+/// Returns the number of the last entry that was written before `time`, or 0.
+pub(super) async fn last_before(postgres: &Postgres, time: Timestamp) -> Result<i64, StoreError> {
+    let query = query_scalar(LAST_BEFORE).bind(time.to_datetime());
+    let query = query.fetch_optional(postgres.pool());
+    Ok(postgres.timed("feed_rewind", query).await?.unwrap_or(0))
+}
+
+/// Moves the newest position back before the entries after `seq` that were written since `time`.
 pub(super) async fn rewind(
     postgres: &Postgres,
     mut position: Position,
+    seq: i64,
     time: Timestamp,
 ) -> Result<Position, StoreError> {
-    let query = query_scalar(FIRST_SINCE).bind(time.to_datetime());
-    let query = query.fetch_one(postgres.pool());
-    let first: Option<i64> = postgres.timed("feed_rewind", query).await?;
-    let first = first.map(i64::unsigned_abs);
-    if let Some(first) = first.filter(|first| *first < position.transactions().next) {
-        position.seen.snapshot = until(&position.seen.snapshot, first - 1).unwrap_or_default();
+    let query = query_as(FIRST_SINCE).bind(seq).bind(time.to_datetime());
+    let query = query.fetch_optional(postgres.pool());
+    let first: Option<(i64, i64)> = postgres.timed("feed_rewind", query).await?;
+    if let Some((xid, seq)) = first
+        && xid.unsigned_abs() < position.transactions().next
+    {
+        // A snapshot alone cannot point into a transaction, and a restore writes all entries in
+        // one.
+        position.reading = Some(Reading {
+            until: position.seen.clone(),
+            seq,
+        });
+        let snapshot = until(&position.seen.snapshot, xid.unsigned_abs() - 1);
+        position.seen.snapshot = snapshot.unwrap_or_default();
     }
     Ok(position)
 }
 
 /// Moves `position` back before all entries that a consumer at `lost`, a position of another
-/// incarnation, has not read.
+/// incarnation, has not read. The entries up to `old_seq` are much older than `lost`.
 pub(super) async fn rewind_to_lost(
     postgres: &Postgres,
     mut position: Position,
     lost: &Position,
+    old_seq: i64,
 ) -> Result<Position, StoreError> {
     let query = query_scalar(LAST_COMMON)
         .bind(lost.seen.newest.seq)
         .bind(Timestamp::from_micros(lost.seen.newest.at_us).to_datetime())
         .bind(&position.seen.snapshot)
-        .bind(&lost.seen.snapshot);
+        .bind(&lost.seen.snapshot)
+        .bind(old_seq);
     let query = query.fetch_one(postgres.pool());
     let last: i64 = postgres.timed("feed_rewind", query).await?;
     position.seen.snapshot = until(&lost.seen.snapshot, last.unsigned_abs()).unwrap_or_default();
@@ -231,7 +251,7 @@ pub(super) async fn poll(
     limit: usize,
 ) -> Result<Read, StoreError> {
     let seen = &position.seen;
-    // Positions from a standby, and from a backup of a SQLite database, have no snapshot.
+    // Positions from a standby, from a restore and from SQLite have no snapshot.
     if seen.snapshot.is_empty() {
         // This fails on a standby, so that a consumer starts again only when it can.
         let state = state(postgres, &before(1)).await?;
@@ -338,7 +358,7 @@ fn entry(row: &PgRow) -> Result<Option<Entry>, StoreError> {
 mod tests {
     use stanchion_testkit::Plan;
 
-    use super::FIRST_PAGE;
+    use super::{FIRST_PAGE, LAST_BEFORE};
     use crate::{MIGRATIONS, Store};
 
     /// Pruning leaves one entry in the feed of a quiet shop, and the plan outlasts the quiet.
@@ -356,5 +376,20 @@ mod tests {
         database.disable_sequential_scans().await;
         let plan = database.plan(FIRST_PAGE, Plan::Generic).await;
         assert!(plan.contains("feed_pkey"), "{plan}");
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    #[ignore = "needs PostgreSQL"]
+    async fn a_search_by_time_starts_at_the_end_of_the_feed() {
+        let server = stanchion_testkit::Postgres::shared().await;
+        let database = server.empty_database().await;
+        let store = Store::connect(database.url()).await.unwrap();
+        store.migrate(&[MIGRATIONS]).await.unwrap();
+        let fill = "INSERT INTO stanchion_store.feed (topic, key, version, kind)
+            SELECT 'thing', 'a', n, 'updated' FROM generate_series(1, 10000) AS n;
+            ANALYZE stanchion_store.feed";
+        database.psql(fill).await;
+        let plan = database.plan(LAST_BEFORE, Plan::Generic).await;
+        assert!(plan.contains("Backward using feed_pkey"), "{plan}");
     }
 }

@@ -8,9 +8,9 @@ use crate::{Sqlite, StoreError};
 
 const STATE: &str = include_str!("state_sqlite.sql");
 const POLL: &str = "SELECT seq, topic, key, version, kind, state, at_us FROM stanchion_store_feed WHERE seq > ?1 ORDER BY seq LIMIT ?2";
-/// The entry before the first one since `?1`, and its time unless it was pruned.
-const BEFORE_TIME: &str = "SELECT first.seq - 1, coalesce((SELECT at_us FROM stanchion_store_feed WHERE seq = first.seq - 1), 0)
-    FROM stanchion_store_feed AS first WHERE first.at_us >= ?1 ORDER BY first.seq LIMIT 1";
+const FIRST_SINCE: &str = include_str!("first_since_sqlite.sql");
+const LAST_BEFORE: &str =
+    "SELECT seq FROM stanchion_store_feed WHERE at_us < ?1 ORDER BY seq DESC LIMIT 1";
 
 struct State {
     instance: Uuid,
@@ -55,14 +55,25 @@ pub(super) async fn start(sqlite: &Sqlite, start: Start) -> Result<Position, Sto
     Ok(position(state.instance, newest))
 }
 
-/// Moves a position back before the entries since `time`.
+/// Returns the number of the last entry that was written before `time`, or 0.
+pub(super) async fn last_before(sqlite: &Sqlite, time: Timestamp) -> Result<i64, StoreError> {
+    let read = move |connection: &Connection| -> Result<Option<i64>, StoreError> {
+        let found = connection.query_row(LAST_BEFORE, [time.as_micros()], |row| row.get(0));
+        Ok(found.optional()?)
+    };
+    Ok(sqlite.read("feed_rewind", read).await?.unwrap_or(0))
+}
+
+/// Moves the newest position back before the entries after `seq` that were written since `time`.
 pub(super) async fn rewind(
     sqlite: &Sqlite,
     mut position: Position,
+    seq: i64,
     time: Timestamp,
 ) -> Result<Position, StoreError> {
     let read = move |connection: &Connection| -> Result<Option<(i64, i64)>, StoreError> {
-        let found = connection.query_row(BEFORE_TIME, [time.as_micros()], |row| row.try_into());
+        let found =
+            connection.query_row(FIRST_SINCE, (seq, time.as_micros()), |row| row.try_into());
         Ok(found.optional()?)
     };
     if let Some((seq, at_us)) = sqlite.read("feed_rewind", read).await?

@@ -45,6 +45,21 @@ impl Position {
         reading: None,
     };
 
+    /// Creates a position that consists of an entry's number, which a restore keeps.
+    pub(crate) fn restored(seq: i64) -> Self {
+        let until = Self::UNKNOWN.seen;
+        Self {
+            reading: Some(Reading { until, seq }),
+            ..Self::UNKNOWN
+        }
+    }
+
+    /// Returns the number of a [restored](Self::restored) position.
+    pub(crate) fn restored_seq(&self) -> Option<i64> {
+        let reading = self.reading.as_ref()?;
+        self.seen.snapshot.is_empty().then_some(reading.seq)
+    }
+
     pub(crate) fn transactions(&self) -> Transactions {
         let mut numbers = self.seen.snapshot.split(':').map(str::parse::<u64>);
         let (finished_before, next) = match (numbers.next(), numbers.next()) {

@@ -1,32 +1,31 @@
-//! Migrates PostgreSQL while servers use it.
+//! Migrates PostgreSQL, with all steps in one transaction.
 //!
-//! PostgreSQL grants locks in the order of arrival. If `ALTER TABLE` waits for a report that reads
-//! the stock, every checkout queues up behind it, although the report alone would block none of
-//! them. So a step waits only briefly, rolls back, and tries again after a pause.
-//!
-//! The lock that keeps out other migrating processes has the same timeout. A waiting statement
-//! holds a snapshot, and `CREATE INDEX CONCURRENTLY` waits for all older snapshots, so a patient
-//! second process would deadlock with the first.
+//! Our own processes have stopped, but applications keep enqueuing jobs through SQL, and PostgreSQL
+//! grants locks in the order of arrival. If `ALTER TABLE` waits for a report that reads the jobs,
+//! every enqueue queues up behind it, although the report alone would block none of them. So the
+//! migration waits only briefly, rolls back, and tries again after a pause.
 
 use std::convert::Infallible;
 use std::sync::atomic::{AtomicI32, Ordering};
 use std::time::Duration;
 
 use super::history::Applied;
+use super::registry::{Attempt, Registration, registration};
 use super::{
-    Incompatible, MAX_WAIT, MigrationHistory, Migrations, PendingMigration, RETRY_PAUSE, Release,
-    named,
+    Incompatible, MAX_WAIT, MigrationHistory, Migrations, PendingMigration, RETRY_PAUSE, Registry,
+    Release, named,
 };
 use crate::error::LOCK_TIMED_OUT;
 use crate::postgres::{Executor, query, query_as, query_scalar, script};
+use crate::query::Row;
 use crate::{Postgres, StoreError};
 
-/// Longest wait for each lock. Several such waits fit into a checkout's deadline of 2 s. It is also
-/// far below PostgreSQL's `deadlock_timeout` of 1 s, so in a deadlock the migration gives way, and
-/// not the request.
-const LOCK_TIMEOUT: Duration = Duration::from_millis(100);
+/// Longest wait for each lock. It is above PostgreSQL's `deadlock_timeout` of 1 s, after which an
+/// autovacuum that is in the way gets canceled. It is below twice that, so that the migration gives
+/// way before a session that it has deadlocked with during the wait.
+const LOCK_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Interval between looks for a blocking session. PostgreSQL can name it only during the wait.
-const WATCH_INTERVAL: Duration = Duration::from_millis(30);
+const WATCH_INTERVAL: Duration = Duration::from_millis(100);
 
 const CREATE: &str = include_str!("create_postgres.sql");
 const SETTINGS: &str = include_str!("settings_postgres.sql");
@@ -38,164 +37,99 @@ const APPLIED: &str =
     "SELECT version, checksum, to_jsonb(m) ->> 'applied_by', to_jsonb(m) ->> 'min_release'
     FROM stanchion_{component}.migrations AS m ORDER BY version";
 const RECORD: &str = "INSERT INTO stanchion_{component}.migrations (version, name, checksum, applied_by, min_release)
-    VALUES ($1, $2, $3, $4, $5)";
-const IS_APPLIED: &str =
-    "SELECT EXISTS (SELECT FROM stanchion_{component}.migrations WHERE version = $1)";
+    VALUES ($1, $2, $3, $4, $4)";
 const EXISTS: &str = "SELECT to_regclass($1) IS NOT NULL";
-const LOCK_TRANSACTION: &str =
-    "SELECT pg_advisory_xact_lock(hashtextextended('stanchion migrate', 0))";
-const LOCK_SESSION: &str = "SELECT pg_advisory_lock(hashtextextended('stanchion migrate', 0))";
+const LOCK: &str = "SELECT pg_advisory_xact_lock(hashtextextended('stanchion migrate', 0))";
+/// A process that starts in the meantime has to wait, so that it sees the new schema.
+const LOCK_HISTORY: &str = "LOCK TABLE stanchion_{component}.migrations";
+/// A transaction cannot build an index concurrently, and has no need to while no server runs.
+const CONCURRENT_INDEX: &str = "INDEX CONCURRENTLY";
 
-/// Applies the missing steps, and returns the number of those that no other process has applied
-/// first.
-pub(super) async fn apply(postgres: &Postgres, sets: &[Migrations]) -> Result<usize, StoreError> {
-    let pending = history(postgres, sets)
-        .await?
-        .pending(sets, |set| set.postgres)?;
-    for migration in &pending {
-        if postgres.pool().is_pooled() && !migration.step.is_transactional() {
-            return Err(StoreError::Config(format!(
-                "migration {migration} runs outside a transaction, so it has to bypass the pooler: set `database.direct_url`"
-            )));
-        }
+/// Applies the missing steps, and returns their number.
+pub(super) async fn apply(
+    postgres: &Postgres,
+    sets: &[Migrations],
+    registry: Option<Registry>,
+) -> Result<Attempt<usize>, StoreError> {
+    let runner = Runner {
+        postgres,
+        sets,
+        registry,
+        pid: AtomicI32::new(0),
+    };
+    let mut blocker = "a session that could not be identified".to_owned();
+    let result = tokio::select! {
+        result = Box::pin(runner.retry()) => result,
+        never = runner.watch(&mut blocker) => match never {},
+    };
+    match result {
+        Err(error) if is_blocked(&error) => Err(StoreError::MigrationBlocked(blocker)),
+        result => result,
     }
-    let mut applied = 0;
-    for migration in pending {
-        let runner = Runner {
-            postgres,
-            migration,
-            pid: AtomicI32::new(0),
-        };
-        applied += usize::from(Box::pin(runner.run()).await?);
-    }
-    Ok(applied)
 }
 
-/// Applies one step.
 struct Runner<'a> {
     postgres: &'a Postgres,
-    migration: PendingMigration,
+    sets: &'a [Migrations],
+    registry: Option<Registry>,
     /// PostgreSQL's process id for the current attempt; 0 between attempts.
     pid: AtomicI32,
 }
 
 impl Runner<'_> {
-    /// Returns `false` if another process has applied the step.
-    async fn run(&self) -> Result<bool, StoreError> {
-        let mut blocker = "a session that could not be identified".to_owned();
-        let result = tokio::select! {
-            result = self.retry() => result,
-            never = self.watch(&mut blocker) => match never {},
-        };
-        match result {
-            Err(error) if is_blocked(&error) => Err(StoreError::MigrationBlocked(blocker)),
-            result => result,
-        }
-    }
-
-    async fn retry(&self) -> Result<bool, StoreError> {
+    async fn retry(&self) -> Result<Attempt<usize>, StoreError> {
         let clock = &self.postgres.clock;
         let deadline = clock.monotonic() + MAX_WAIT;
         let mut is_logged = false;
         loop {
-            let result = if self.migration.step.is_transactional() {
-                self.attempt_in_transaction().await
-            } else {
-                self.attempt_without_transaction().await
-            };
+            let result = self.attempt().await;
             self.pid.store(0, Ordering::Relaxed);
             if !result.as_ref().is_err_and(is_blocked) || clock.monotonic() >= deadline {
                 return result;
             }
             if !is_logged {
-                tracing::info!(
-                    "migration {} did not get a lock, and keeps trying",
-                    self.migration
-                );
+                tracing::info!("the migration did not get a lock, and keeps trying");
                 is_logged = true;
             }
             tokio::time::sleep(RETRY_PAUSE).await;
         }
     }
 
-    async fn attempt_in_transaction(&self) -> Result<bool, StoreError> {
+    /// Runs the transaction. With nothing to apply it only reads, so it also works on a standby.
+    async fn attempt(&self) -> Result<Attempt<usize>, StoreError> {
+        let before = history(&mut self.postgres.acquire().await?, self.sets).await?;
+        if before.pending(self.sets, |set| set.postgres)?.is_empty() {
+            return Ok(Attempt::Done(0));
+        }
         let mut tx = self.postgres.begin().await?;
         tx.allow_long_work().await?;
-        self.configure(&mut tx, LOCK_TIMEOUT).await?;
-        script(LOCK_TRANSACTION).execute(&mut tx).await?;
-        let is_missing = self.is_missing(&mut tx).await?;
-        if is_missing {
-            self.execute_and_record(&mut tx).await?;
-        }
-        tx.commit().await?;
-        Ok(is_missing)
-    }
-
-    async fn attempt_without_transaction(&self) -> Result<bool, StoreError> {
-        // The lock and the settings end with this connection, even if the future is dropped.
-        let mut connection = self.postgres.pool().disposable().await?;
-        self.configure(&mut connection, LOCK_TIMEOUT).await?;
-        script(LOCK_SESSION).execute(&mut connection).await?;
-        let is_missing = self.is_missing(&mut connection).await?;
-        if is_missing {
-            // Such a step blocks no request while it waits, and a timeout would throw away the
-            // index that it has built.
-            self.configure(&mut connection, MAX_WAIT).await?;
-            let drops: Vec<String> = query_scalar(INVALID_INDEXES)
-                .bind(self.migration.component)
-                .bind(self.migration.step.sql)
-                .fetch_all(&mut connection)
-                .await?;
-            for statement in drops {
-                script(statement).execute(&mut connection).await?;
-            }
-            self.execute_and_record(&mut connection).await?;
-        }
-        Ok(is_missing)
-    }
-
-    async fn configure(
-        &self,
-        connection: &mut dyn Executor,
-        lock_timeout: Duration,
-    ) -> Result<(), StoreError> {
         let pid: i32 = query_scalar(SETTINGS)
-            .bind(lock_timeout.as_millis().to_string())
-            .bind(self.migration.step.is_transactional())
-            .fetch_one(connection)
+            .bind(LOCK_TIMEOUT.as_millis().to_string())
+            .fetch_one(&mut tx)
             .await?;
         self.pid.store(pid, Ordering::Relaxed);
-        Ok(())
+        script(LOCK).execute(&mut tx).await?;
+        // Another process may have migrated while this one waited for the lock.
+        let history = history(&mut tx, self.sets).await?;
+        let pending = history.pending(self.sets, |set| set.postgres)?;
+        let registry = self
+            .registry
+            .filter(|registry| !pending.is_empty() && history.has(registry.component));
+        let mut running = registered(&mut tx, registry).await?;
+        if running.is_empty() {
+            apply_steps(&mut tx, &pending).await?;
+            // A process registers only after it has checked the schema.
+            running = registered(&mut tx, registry).await?;
+        }
+        if !running.is_empty() {
+            tx.rollback().await?;
+            return Ok(Attempt::InUse(running));
+        }
+        tx.commit().await?;
+        Ok(Attempt::Done(pending.len()))
     }
 
-    /// Creates the crate's migration table if necessary, and looks for the step in it.
-    async fn is_missing(&self, connection: &mut dyn Executor) -> Result<bool, StoreError> {
-        let PendingMigration { component, step } = self.migration;
-        script(named(CREATE, component))
-            .execute(&mut *connection)
-            .await?;
-        let is_applied: bool = query_scalar(named(IS_APPLIED, component))
-            .bind(step.version)
-            .fetch_one(connection)
-            .await?;
-        Ok(!is_applied)
-    }
-
-    async fn execute_and_record(&self, connection: &mut dyn Executor) -> Result<(), StoreError> {
-        let PendingMigration { component, step } = self.migration;
-        script(step.sql).execute(&mut *connection).await?;
-        query(named(RECORD, component))
-            .bind(step.version)
-            .bind(step.name)
-            .bind(step.checksum())
-            .bind(Release::current().0)
-            .bind(Release::oldest_compatible().0)
-            .execute(connection)
-            .await?;
-        Ok(())
-    }
-
-    /// Logs each session that blocks the step, and keeps the description of the last one in
+    /// Logs each session that blocks the migration, and keeps the description of the last one in
     /// `blocker`.
     async fn watch(&self, blocker: &mut String) -> Infallible {
         let mut logged_pid = None;
@@ -209,7 +143,7 @@ impl Runner<'_> {
             match query.fetch_optional(self.postgres.pool()).await {
                 Ok(Some((pid, description))) => {
                     if logged_pid.replace(pid) != Some(pid) {
-                        tracing::warn!("migration {} is waiting for {description}", self.migration);
+                        tracing::warn!("the migration is waiting for {description}");
                     }
                     *blocker = description;
                 }
@@ -221,6 +155,53 @@ impl Runner<'_> {
     }
 }
 
+async fn registered(
+    tx: &mut dyn Executor,
+    registry: Option<Registry>,
+) -> Result<Vec<Registration>, StoreError> {
+    let Some(registry) = registry else {
+        return Ok(Vec::new());
+    };
+    let rows = (registry.query)().into_postgres().fetch_all(tx).await?;
+    rows.iter()
+        .map(|row| registration(&Row::Postgres(row)))
+        .collect()
+}
+
+async fn apply_steps(
+    tx: &mut dyn Executor,
+    pending: &[PendingMigration],
+) -> Result<(), StoreError> {
+    for steps in pending.chunk_by(|first, second| first.component == second.component) {
+        for sql in [CREATE, LOCK_HISTORY] {
+            let statement = named(sql, steps[0].component);
+            script(statement).execute(&mut *tx).await?;
+        }
+    }
+    for PendingMigration { component, step } in pending {
+        if step.sql.contains(CONCURRENT_INDEX) {
+            let drops: Vec<String> = query_scalar(INVALID_INDEXES)
+                .bind(*component)
+                .bind(step.sql)
+                .fetch_all(&mut *tx)
+                .await?;
+            for statement in drops {
+                script(statement).execute(&mut *tx).await?;
+            }
+        }
+        let sql = step.sql.replace(CONCURRENT_INDEX, "INDEX");
+        script(sql).execute(&mut *tx).await?;
+        query(named(RECORD, component))
+            .bind(step.version)
+            .bind(step.name)
+            .bind(step.checksum())
+            .bind(Release::current().0)
+            .execute(&mut *tx)
+            .await?;
+    }
+    Ok(())
+}
+
 /// Whether an attempt has ended with a lock timeout or a deadlock.
 fn is_blocked(error: &StoreError) -> bool {
     matches!(
@@ -230,22 +211,21 @@ fn is_blocked(error: &StoreError) -> bool {
 }
 
 pub(super) async fn history(
-    postgres: &Postgres,
+    connection: &mut dyn Executor,
     sets: &[Migrations],
 ) -> Result<MigrationHistory, StoreError> {
-    let mut connection = postgres.acquire().await?;
     let mut applied = Vec::new();
     for set in sets {
         let exists: bool = query_scalar(EXISTS)
             .bind(format!("stanchion_{}.migrations", set.component))
-            .fetch_one(&mut connection)
+            .fetch_one(&mut *connection)
             .await?;
         if !exists {
             continue;
         }
         let rows: Vec<(i64, String, Option<String>, Option<String>)> =
             query_as(named(APPLIED, set.component))
-                .fetch_all(&mut connection)
+                .fetch_all(&mut *connection)
                 .await?;
         for (version, checksum, applied_by, min_release) in rows {
             applied.push(Applied {

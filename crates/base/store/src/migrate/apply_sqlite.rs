@@ -1,50 +1,65 @@
 //! Migrates a SQLite file.
 //!
 //! The copy and the steps of all crates share one write transaction. So the copy has every write
-//! from before the upgrade, even if an old server is still running, and a crash leaves no
-//! half-upgraded file that the next start would copy over the good one.
+//! from before the upgrade, and a crash leaves no half-upgraded file that the next start would copy
+//! over the good one.
 
 use std::error::Error;
 use std::fs::{self, File};
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
+use std::sync::Arc;
 
 use rusqlite::{Connection, OpenFlags};
-use stanchion_kernel::Clock;
 
 use super::history::Applied;
+use super::registry::{Attempt, registration};
 use super::{
-    Incompatible, MAX_WAIT, MigrationHistory, Migrations, PendingMigration, RETRY_PAUSE, Release,
-    Upgrade, named,
+    Incompatible, MAX_WAIT, MigrationHistory, Migrations, PendingMigration, RETRY_PAUSE, Registry,
+    Release, Upgrade, named,
 };
-use crate::{Sqlite, StoreError};
+use crate::{Sqlite, Store, StoreError};
 
 const CREATE: &str = include_str!("create_sqlite.sql");
 /// With `*`, a table without the release columns is reported as [`Incompatible::Unversioned`] and
 /// not as a SQL error.
 const APPLIED: &str = "SELECT * FROM stanchion_{component}_migrations ORDER BY version";
 const RECORD: &str = "INSERT INTO stanchion_{component}_migrations (version, name, checksum, applied_by, min_release)
-    VALUES (?1, ?2, ?3, ?4, ?5)";
+    VALUES (?1, ?2, ?3, ?4, ?4)";
 const EXISTS: &str = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ?1";
 const COPY: &str = "VACUUM INTO CAST(?1 AS TEXT)";
 
 /// Applies the missing steps. With `copy`, a database that already has tables is first copied to
 /// that path.
 pub(super) async fn apply(
+    store: &Store,
     sqlite: &Sqlite,
     sets: &[Migrations],
+    registry: Option<Registry>,
     copy: Option<&Path>,
-    clock: &Clock,
-) -> Result<Upgrade, StoreError> {
+) -> Result<Attempt<Upgrade>, StoreError> {
     let path = sqlite.path().to_owned();
     let copy = copy.map(Path::to_owned);
     let sets = sets.to_vec();
-    let write = move |connection: &Connection| -> Result<Upgrade, StoreError> {
+    let clock = store.clock();
+    let store = store.clone();
+    // The writer's thread goes on if this future is dropped, as it is after Ctrl-C.
+    let waiting = Arc::new(());
+    let caller = Arc::downgrade(&waiting);
+    let write = move |connection: &Connection| -> Result<Attempt<Upgrade>, StoreError> {
         // Another process may have migrated the file while this one waited for the lock.
         let history = history(connection, &sets)?;
-        let pending = history.pending(&sets, |set| set.sqlite)?;
-        let copy = copy.filter(|_| history.release().is_some() && !pending.is_empty());
+        if history.pending(&sets, |set| set.sqlite)?.is_empty() {
+            return Ok(Attempt::Done(Upgrade::default()));
+        }
+        if let Some(registry) = registry.filter(|registry| history.has(registry.component)) {
+            let running = (registry.query)().on_sqlite(&store, registration)(connection)?;
+            if !running.is_empty() {
+                return Ok(Attempt::InUse(running));
+            }
+        }
+        let copy = copy.filter(|_| history.release().is_some());
         if let Some(copy) = &copy {
             replace_copy(&path, copy)?;
         }
@@ -52,7 +67,11 @@ pub(super) async fn apply(
         for set in sets {
             applied += apply_to_file(connection, set)?;
         }
-        Ok(Upgrade { applied, copy })
+        if caller.strong_count() == 0 {
+            let reason = "the migration was interrupted".to_owned();
+            return Err(StoreError::Unavailable(reason));
+        }
+        Ok(Attempt::Done(Upgrade { applied, copy }))
     };
     let deadline = clock.monotonic() + MAX_WAIT;
     while clock.monotonic() < deadline {
@@ -109,7 +128,6 @@ pub(super) fn apply_to_file(connection: &Connection, set: Migrations) -> Result<
             step.name,
             step.checksum(),
             Release::current().0,
-            Release::oldest_compatible().0,
         );
         connection.execute(&named(RECORD, component), row)?;
     }

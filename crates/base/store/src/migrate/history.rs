@@ -1,7 +1,9 @@
 //! Decides whether this build can use a database or a backup.
 //!
-//! Release 0.1 cannot know whether a step of 0.3 has dropped a column that it needs. So the release
-//! that applies a step records the oldest release that still works with it.
+//! A build runs only on its own schema. It can migrate an older one, and refuses one with a step
+//! that it does not know.
+
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +23,7 @@ pub(super) struct Applied {
     pub(super) version: i64,
     pub(super) checksum: String,
     pub(super) applied_by: Release,
+    /// Oldest release that can use the schema. It is what makes 0.4 and earlier refuse a step.
     pub(super) min_release: Release,
 }
 
@@ -48,17 +51,15 @@ pub enum Incompatible {
         /// Release that applied it.
         applied_by: Release,
     },
-    /// The schema is more than one release ahead.
+    /// The schema has a step that this build does not know.
     #[error(
-        "has the schema of Stanchion {applied_by}, which is too new for {}: use Stanchion {min_release} or newer, or restore a backup \
+        "has the schema of Stanchion {applied_by}, which is too new for {}: use that release or a newer one, or restore a backup \
          from before the upgrade",
         Release::current()
     )]
     TooNew {
         /// Release that migrated the schema.
         applied_by: Release,
-        /// Oldest release that can use it.
-        min_release: Release,
     },
 }
 
@@ -87,7 +88,7 @@ impl MigrationHistory {
                 let steps = set.sqlite.iter().chain(set.postgres);
                 let mut known = steps.filter(|step| step.version == row.version).peekable();
                 if known.peek().is_none() {
-                    unknown.push(row);
+                    unknown.push(&row.applied_by);
                 } else if !known.any(|step| step.checksum() == row.checksum) {
                     return Err(Incompatible::Changed {
                         component: set.component,
@@ -97,15 +98,20 @@ impl MigrationHistory {
                 }
             }
         }
-        match unknown.iter().max_by_key(|row| row.min_release.numbers()) {
-            Some(row) if row.min_release.numbers() > Release::current().numbers() => {
-                Err(Incompatible::TooNew {
-                    applied_by: row.applied_by.clone(),
-                    min_release: row.min_release.clone(),
-                })
-            }
-            _ => Ok(()),
+        match unknown.into_iter().max_by_key(|release| release.numbers()) {
+            Some(newest) => Err(Incompatible::TooNew {
+                applied_by: newest.clone(),
+            }),
+            None => Ok(()),
         }
+    }
+
+    /// Returns the number of applied steps of each crate.
+    pub fn versions(&self) -> BTreeMap<String, i64> {
+        // Each crate's rows are in the order of their versions.
+        let rows = self.0.iter();
+        rows.map(|row| (row.component.clone(), row.version))
+            .collect()
     }
 
     /// Checks the history and returns the missing steps in order. `steps_of` selects the steps for
@@ -134,6 +140,11 @@ impl MigrationHistory {
             .map(|row| row.version)
             .max()
             .unwrap_or(0)
+    }
+
+    /// Whether a crate's first step has been applied.
+    pub(super) fn has(&self, component: &'static str) -> bool {
+        self.rows(component).next().is_some()
     }
 
     fn rows(&self, component: &'static str) -> impl Iterator<Item = &Applied> {

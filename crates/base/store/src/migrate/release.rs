@@ -2,10 +2,6 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// Oldest release that keeps working after this build has migrated a database. A test says when to
-/// raise it.
-const OLDEST_COMPATIBLE: &str = "0.3.0";
-
 /// A version of Stanchion: `0.2.0` for a release, or `0.2.0-dev` for any build that leads up to it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Release(pub(super) String);
@@ -16,13 +12,9 @@ impl Release {
         Self(env!("CARGO_PKG_VERSION").to_owned())
     }
 
-    pub(super) fn oldest_compatible() -> Self {
-        Self(OLDEST_COMPATIBLE.to_owned())
-    }
-
     /// Returns the major, minor and patch numbers, for comparisons. `0.2.0-dev` has those of
     /// `0.2.0`.
-    pub fn numbers(&self) -> [u64; 3] {
+    pub(super) fn numbers(&self) -> [u64; 3] {
         let mut parts = self.0.split(['.', '-']);
         std::array::from_fn(|_| parts.next().and_then(|part| part.parse().ok()).unwrap_or(0))
     }
@@ -57,16 +49,5 @@ mod tests {
             release("1.2.3-dev").to_string(),
             "1.2.3-dev (a build between releases)"
         );
-    }
-
-    #[test]
-    fn the_oldest_compatible_release_is_the_previous_minor_release() {
-        let oldest = Release::oldest_compatible().numbers();
-        let expected = match Release::current().numbers() {
-            [0, 1, _] => [0, 1, 0],
-            [major, 0, _] => [major - 1, oldest[1], 0],
-            [major, minor, _] => [major, minor - 1, 0],
-        };
-        assert_eq!(oldest, expected, "update `OLDEST_COMPATIBLE`");
     }
 }

@@ -51,10 +51,10 @@ pub enum ObjectsError {
         /// Age of its last heartbeat.
         age: Duration,
     },
-    /// The store contains none of the newest objects of this database. Another server uses another
-    /// store, or the objects are lost.
+    /// This is not the store with the database's objects. Another server uses another store, or the
+    /// objects are lost. Treat this as an outage.
     #[error(
-        "the object store contains none of the newest images: set `media.store` to the store of the other servers; if the images \
+        "the object store does not have this shop's images: set `media.store` to the store of the other servers; if the images \
          are lost, run `stanchion media adopt`"
     )]
     OtherStore,

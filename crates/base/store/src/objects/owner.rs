@@ -5,26 +5,22 @@
 //! names one database, by properties that a copy does not share. The processes of that database
 //! write a heartbeat to the store, because the store is all that they share with a copy.
 
-use std::os::unix::fs::MetadataExt as _;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 use object_store::{ObjectStoreExt as _, PutMode, PutOptions, PutPayload};
-use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_kernel::Uuid;
 
 use super::{Objects, ObjectsError, references};
+use crate::instance::describe_file;
 use crate::postgres::query_scalar;
 use crate::{Backend, StoreError};
 
 /// Name of the object that contains the owner. Keys of other objects have no capital letters.
 const NAME: &str = "OWNER";
-/// Name of the object with the time at which the owner was last alive, in microseconds since the
-/// Unix epoch. It is separate from [`NAME`], so that a late heartbeat cannot undo a change of the
-/// owner.
-const HEARTBEAT: &str = "HEARTBEAT";
-const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(30);
 /// Age at which a heartbeat expires. It allows for failed writes and for clock skew.
 const HEARTBEAT_EXPIRY: Duration = Duration::from_mins(2);
-/// Id of the cluster and of the database. Both are new after a restore with `pg_restore`.
+/// Id of the cluster and of the database. Both are new after `pg_restore`, and the first after
+/// `pg_upgrade`.
 const DATABASE: &str = include_str!("database_postgres.sql");
 
 /// Behavior of [`Objects::take_ownership`] if another database owns the store and is alive.
@@ -44,12 +40,14 @@ impl Objects {
     /// [`ObjectsError::OtherStore`], [`ObjectsError::NotOwner`], or errors of the object store and
     /// the database.
     pub async fn claim(&self) -> Result<(), ObjectsError> {
+        // A database can own several stores, if each server has started with one of its own.
+        self.is_recorded().await?;
         let database = self.database().await?;
-        let owner = self.owner().await?;
+        let owner = self.owner_as_seen_by(&database).await?;
         if owner.as_ref() == Some(&database) {
             return Ok(());
         }
-        self.check_content().await?;
+        self.check_newest().await?;
         if let Some(owner) = owner {
             return Err(ObjectsError::NotOwner { owner });
         }
@@ -66,69 +64,55 @@ impl Objects {
         }
     }
 
-    /// Makes this database the owner of the store. Returns the previous owner if it was another
-    /// database.
+    /// Like [`Objects::claim`], but only checks that no other database owns the store.
+    pub async fn check_owner(&self) -> Result<(), ObjectsError> {
+        let database = self.database().await?;
+        match self.owner_as_seen_by(&database).await? {
+            Some(owner) => is_owner(&database, owner),
+            None => Ok(()),
+        }
+    }
+
+    /// Makes this database the owner of the store, and the store the one with its objects. Returns
+    /// the previous owner if it was another database.
     ///
     /// # Errors
     /// [`ObjectsError::OwnerAlive`] if that database has a heartbeat of the last two minutes, or
     /// errors of the object store and the database.
     pub async fn take_ownership(&self, if_alive: IfAlive) -> Result<Option<String>, ObjectsError> {
         let database = self.database().await?;
-        let previous = self.owner().await?.filter(|owner| *owner != database);
+        let owner = self.owner_as_seen_by(&database).await?;
+        let previous = owner.filter(|owner| *owner != database);
         if previous.is_some()
             && if_alive == IfAlive::Refuse
-            && let Some(heartbeat) = self.text(HEARTBEAT).await?
+            && let Some(heartbeat) = self.last_heartbeat().await?
         {
-            // A damaged heartbeat does not prove that the owner has stopped.
-            let now = self.store.clock().now();
-            let age = now.since(heartbeat.parse().map_or(now, Timestamp::from_micros));
+            let age = self.store.clock().now().since(heartbeat.at);
             if age < HEARTBEAT_EXPIRY {
                 return Err(ObjectsError::OwnerAlive { age });
             }
         }
+        self.replace_identity().await?;
         self.objects.put(&self.at(NAME), database.into()).await?;
-        self.write_heartbeat().await?;
+        self.take_lead().await?;
         Ok(previous)
     }
 
-    /// Writes a heartbeat every 30 seconds while this database owns the store, forever. Run it in
-    /// each process that uses the objects.
-    pub async fn heartbeat(&self) {
-        let mut ticks = tokio::time::interval(HEARTBEAT_INTERVAL);
-        let mut database = None;
-        loop {
-            ticks.tick().await;
-            // The heartbeat continues during an outage of the database, which is when an operator
-            // tries a restore.
-            if let Ok(Ok(current)) = tokio::time::timeout(self.timeout, self.database()).await {
-                database = Some(current);
-            }
-            let written = match self.owner().await {
-                Ok(owner) if owner.is_some() && owner == database => self.write_heartbeat().await,
-                other => other.map(drop),
-            };
-            if let Err(error) = written {
-                tracing::warn!(%error, "cannot write the heartbeat to the object store");
-            }
-        }
-    }
-
-    async fn write_heartbeat(&self) -> Result<(), ObjectsError> {
-        let now = self.store.clock().now().as_micros().to_string();
-        self.objects.put(&self.at(HEARTBEAT), now.into()).await?;
-        Ok(())
-    }
-
-    /// Checks that the store contains one of the newest objects of this database, if there are any.
-    /// This detects a server that is configured with the wrong store. Objects that were already
-    /// missing when [`Objects::take_ownership`] was called are ignored.
+    /// Like [`Objects::check_identity`], and also detects a store that has lost its objects.
     ///
     /// # Errors
     /// [`ObjectsError::OtherStore`], or errors of the object store and the database.
     pub async fn check_content(&self) -> Result<(), ObjectsError> {
+        self.is_recorded().await?;
+        self.check_newest().await
+    }
+
+    /// Checks that the store contains one of the newest objects of this database, if there are any.
+    /// Objects that were already missing when [`Objects::take_ownership`] was called are ignored.
+    pub(super) async fn check_newest(&self) -> Result<(), ObjectsError> {
         let newest = references::newest(&self.store, Uuid::nil()).await?;
         for key in &newest {
-            match self.objects.head(&self.at(key)).await {
+            match self.call(self.objects.head(&self.at(key))).await? {
                 Ok(_) => return Ok(()),
                 Err(object_store::Error::NotFound { .. }) => {}
                 Err(error) => return Err(error.into()),
@@ -152,36 +136,34 @@ impl Objects {
         Ok(references::newest(&self.store, first).await?.is_empty())
     }
 
-    async fn owner(&self) -> Result<Option<String>, ObjectsError> {
+    /// Returns the owner. The text differs from `database` if that is only a snapshot of the owner.
+    async fn owner_as_seen_by(&self, database: &str) -> Result<Option<String>, ObjectsError> {
+        match self.owner().await? {
+            Some(owner) if owner == database && self.is_behind().await? => {
+                Ok(Some(format!("a later state of {owner}")))
+            }
+            owner => Ok(owner),
+        }
+    }
+
+    pub(super) async fn owner(&self) -> Result<Option<String>, ObjectsError> {
         self.text(NAME).await
     }
 
-    async fn text(&self, name: &str) -> Result<Option<String>, ObjectsError> {
-        match self.objects.get(&self.at(name)).await {
-            Ok(found) => {
-                let bytes = found.bytes().await?;
-                Ok(Some(String::from_utf8_lossy(&bytes).into_owned()))
-            }
+    pub(super) async fn text(&self, name: &str) -> Result<Option<String>, ObjectsError> {
+        let read = async { self.objects.get(&self.at(name)).await?.bytes().await };
+        match self.call(read).await? {
+            Ok(bytes) => Ok(Some(String::from_utf8_lossy(&bytes).into_owned())),
             Err(object_store::Error::NotFound { .. }) => Ok(None),
             Err(error) => Err(error.into()),
         }
     }
 
     /// Identifies the database. A disk snapshot and a physical copy of a PostgreSQL cluster have
-    /// the same text as the original.
-    async fn database(&self) -> Result<String, ObjectsError> {
+    /// the same text as the original, and only their heartbeats tell them apart.
+    pub(super) async fn database(&self) -> Result<String, ObjectsError> {
         match self.store.backend() {
-            Backend::Sqlite(sqlite) => {
-                let file = tokio::fs::metadata(sqlite.path()).await?;
-                // The number of the device can change at a restart of the machine. Some file
-                // systems do not record the creation.
-                let created = file
-                    .created()
-                    .ok()
-                    .and_then(|at| at.duration_since(UNIX_EPOCH).ok());
-                let created = created.unwrap_or_default().as_nanos();
-                Ok(format!("sqlite file {}/{created}", file.ino()))
-            }
+            Backend::Sqlite(sqlite) => Ok(describe_file(sqlite).await?),
             Backend::Postgres(postgres) => {
                 let read = query_scalar(DATABASE).fetch_one(postgres.pool());
                 let read = postgres.timed("object_owner", read).await;

@@ -48,13 +48,35 @@ pub(super) fn open_existing(
     settings: &[Setting],
     setting: &str,
 ) -> Result<Place, ObjectsError> {
-    match directory(url) {
-        Some(directory) if matches!(std::fs::exists(directory), Ok(false)) => {
+    match missing_directory(url) {
+        Some(directory) => {
             let MissingRoot(reason) = MissingRoot::new(&format!("directory {directory}"), setting);
             Err(ObjectsError::NoStore(reason))
         }
-        _ => open(url, settings, setting),
+        None => open(url, settings, setting),
     }
+}
+
+/// Returns the directory of a `file:` URL if it does not exist.
+pub fn missing_directory(url: &str) -> Option<&str> {
+    directory(url).filter(|directory| matches!(std::fs::exists(directory), Ok(false)))
+}
+
+/// Opens a directory that does not exist yet, and does not create it.
+pub(super) fn open_missing(directory: &str, setting: &str) -> Result<Place, ObjectsError> {
+    let cannot = |error: &dyn std::error::Error| invalid(&format!("{directory}: {error}"));
+    // The library needs a root that exists, so the rest of the path becomes the prefix of the keys.
+    let path = std::path::absolute(directory).map_err(|error| cannot(&error))?;
+    let root = path.ancestors().find(|root| root.exists()).unwrap_or(&path);
+    let rest = path.strip_prefix(root).map_err(|error| cannot(&error))?;
+    let prefix = Path::parse(rest.to_string_lossy()).map_err(|error| cannot(&error))?;
+    let inner = LocalFileSystem::new_with_prefix(root).map_err(|error| cannot(&error))?;
+    let store = Rooted {
+        inner: Arc::new(inner.with_fsync(true)),
+        directory: Some(directory.into()),
+        missing: MissingRoot::new(&format!("directory {directory}"), setting),
+    };
+    Ok((Arc::new(store), prefix))
 }
 
 /// Opens a bucket or a container, and also returns its description.

@@ -134,7 +134,7 @@ impl Connection {
         }
         let own = requests.len()..requests.len() + pipeline.0.len();
         requests.extend_from_slice(&pipeline.0);
-        requests.push(Request::new(Kind::Commit, "COMMIT").into());
+        requests.extend_from_slice(self.pool.commit_requests());
         Ok(self.exchange(&requests).await?.drain(own).collect())
     }
 }

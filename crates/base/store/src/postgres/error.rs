@@ -68,7 +68,12 @@ impl PgError {
             let severity = response.parsed_severity();
             let is_fatal = matches!(severity, Some(Severity::Fatal | Severity::Panic));
             let code = response.code().code();
-            return Self::of_response(code, response.message(), response.routine(), is_fatal);
+            // Other details can contain data. This one names the views that stop a migration.
+            let message = match response.detail() {
+                Some(detail) if code == "2BP01" => format!("{}: {detail}", response.message()),
+                _ => response.message().to_owned(),
+            };
+            return Self::of_response(code, &message, response.routine(), is_fatal);
         }
         match error.source() {
             Some(source) => match source.downcast_ref() {

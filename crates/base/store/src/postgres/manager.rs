@@ -20,7 +20,7 @@ use tokio_postgres::error::SqlState;
 use super::hosts::Hosts;
 use super::options::Options;
 use super::wire::Wire;
-use super::{PgError, ServerState, pooler, script};
+use super::{Executor as _, PgError, Pipeline, ServerState, durability, pooler, script};
 
 /// Timeout for the check of a connection, and for the rest of an abandoned pipeline.
 const PING: Duration = Duration::from_secs(1);
@@ -141,12 +141,23 @@ impl Manager {
         &self.0.clock
     }
 
+    /// Reads the server's state. In the same round trip, a direct connection gets its value of
+    /// `synchronous_commit`.
+    async fn refresh(&self, wire: &mut Wire) -> Result<ServerState, PgError> {
+        let mut pipeline = Pipeline::new();
+        if !self.0.is_pooled {
+            pipeline.add(durability::for_session());
+        }
+        let state = pipeline.add(ServerState::query());
+        Ok(wire.send(pipeline).await?.one(state)?)
+    }
+
     /// Returns whether the server is known to be read-only.
     async fn set_up(&self, wire: &mut Wire, host: &Options) -> Result<bool, PgError> {
         let mut is_read_only = false;
         // A pooler accepts connections without its server, so a statement could wait.
         if !self.0.is_pooled || self.0.needs_writable {
-            let state = ServerState::read(wire).await?;
+            let state = self.refresh(wire).await?;
             if self.0.needs_writable && state.is_read_only {
                 return Err(PgError::lost("the server is read-only"));
             }
@@ -242,8 +253,8 @@ impl Managed {
 
     /// Checks that the server responds, and returns whether the connection is kept.
     async fn check(&mut self) -> bool {
-        let read = ServerState::read(&mut self.wire);
-        let Ok(Ok(server)) = tokio::time::timeout(PING, read).await else {
+        let refresh = self.manager.refresh(&mut self.wire);
+        let Ok(Ok(server)) = tokio::time::timeout(PING, refresh).await else {
             return false;
         };
         self.manager.record(server);

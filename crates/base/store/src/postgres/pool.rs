@@ -15,7 +15,7 @@ use super::manager::{Connections, Lease, Manager};
 use super::reachability::Reachability;
 use super::request::{Kind, Request};
 use super::wire::Wire;
-use super::{Connection, Executor, PgError, Pipeline, Responses, ServerState, options};
+use super::{Connection, Executor, PgError, Pipeline, Responses, ServerState, durability, options};
 use crate::{Reserved, StoreConfig, StoreError};
 
 /// Time after which reserved work also waits for its other pool, because another caller may have
@@ -41,6 +41,7 @@ struct Shared {
     reserves: [Connections; Reserved::COUNT],
     reachability: Reachability,
     begin: Arc<Request>,
+    commit: Vec<Arc<Request>>,
     is_pooled: bool,
     /// Behind a pooler: the hosts for notifications; `None` if only the pooler is known.
     listening: Option<Hosts>,
@@ -64,6 +65,11 @@ impl Pool {
         let breaker = BreakerConfig::for_timeout(config.acquire_timeout);
         let breaker = stanchion_kernel::observe::breaker("database", breaker, clock);
         let manager = Manager::new(&hosts, config.pooler, clock);
+        let mut commit = Vec::new();
+        if config.pooler {
+            commit.push(durability::for_transaction());
+        }
+        commit.push(Request::new(Kind::Commit, "COMMIT").into());
         let shared = Shared {
             connections: manager.pool(config.max_connections.max(2)),
             reserves: std::array::from_fn(|_| manager.pool(1)),
@@ -72,6 +78,7 @@ impl Pool {
                 manager.move_to(host);
             }),
             begin: Request::new(Kind::Begin, options::begin(config)).into(),
+            commit,
             is_pooled: config.pooler,
             listening,
             acquire_timeout: config.acquire_timeout,
@@ -147,6 +154,11 @@ impl Pool {
         Arc::clone(&self.shared.begin)
     }
 
+    /// The requests that end a transaction's last pipeline.
+    pub(super) fn commit_requests(&self) -> &[Arc<Request>] {
+        &self.shared.commit
+    }
+
     pub(super) async fn acquire(&self) -> Result<Connection, PgError> {
         let take = match self.reserved {
             Some(_) => Box::pin(self.own_or_shared()),
@@ -158,15 +170,6 @@ impl Pool {
             pool: self.clone(),
             timeout: self.response_timeout(),
         })
-    }
-
-    /// Takes a connection without a timeout. It is closed afterward, so that its session state
-    /// cannot reach other work.
-    pub(crate) async fn disposable(&self) -> Result<Connection, PgError> {
-        let mut connection = self.acquire().await?;
-        connection.wire.retire();
-        connection.timeout = Duration::MAX;
-        Ok(connection)
     }
 
     /// Waits for a connection, unless the server is unreachable. `reaches_server` is false for a

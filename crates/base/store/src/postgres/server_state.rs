@@ -1,5 +1,4 @@
-use super::wire::Wire;
-use super::{PgError, PgRow, query};
+use super::{PgQuery, PgRow, query};
 use crate::StoreError;
 
 /// What the check of a connection learns about its server.
@@ -13,10 +12,11 @@ pub(crate) struct ServerState {
 }
 
 impl ServerState {
-    pub(super) async fn read(wire: &mut Wire) -> Result<Self, PgError> {
+    pub(super) fn query() -> PgQuery<Self> {
         // A single unprepared statement needs no transaction behind a pooler.
-        let read = query(include_str!("server_state.sql")).unprepared();
-        Ok(Self::from_row(&read.fetch_one(wire).await?)?)
+        query(include_str!("server_state.sql"))
+            .unprepared()
+            .map(|row| Self::from_row(&row))
     }
 
     pub(crate) fn from_row(row: &PgRow) -> Result<Self, StoreError> {

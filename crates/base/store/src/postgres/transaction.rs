@@ -84,7 +84,8 @@ impl PgTransaction {
     /// Like [`PgTransaction::commit`], with some last statements in the same pipeline.
     pub async fn commit_with(mut self, mut pipeline: Pipeline) -> Result<Responses, StoreError> {
         Box::pin(self.begin()).await?;
-        pipeline.0.push(Request::new(Kind::Commit, "COMMIT").into());
+        let commit = self.connection.pool.commit_requests();
+        pipeline.0.extend_from_slice(commit);
         let responses = self.send(pipeline).await;
         // The server reports an error before it releases the locks, so a retry could find its own
         // rows locked.

@@ -4,13 +4,15 @@ use stanchion_kernel::Timestamp;
 use stanchion_store::feed::{
     Change, ClientPosition, Kind, Polled, Start, Tail, append_postgres, append_sqlite,
 };
+use stanchion_store::query::Query;
 use stanchion_store::{Store, StoreError, Tx, TxKind};
 use stanchion_testkit::{eventually, on_both_databases};
 
-use crate::databases::{Guard, Subject, postgres, postgres_alone, sqlite};
+use crate::databases::{Guard, Subject, backend, postgres, postgres_alone, sqlite};
 
 on_both_databases! {
     changes_since_a_restore_follow_its_gap
+    a_restored_position_continues_within_a_transaction
     a_tail_reads_changes_after_its_start
     rolled_back_changes_are_not_delivered
     changes_reach_other_processes
@@ -196,6 +198,22 @@ async fn a_long_backlog_is_delivered_completely_and_in_order(Subject { store, ..
             .collect();
         assert_eq!(versions, (0..10).collect::<Vec<_>>());
     }
+}
+
+#[tokio::test]
+async fn by_default_a_change_outlasts_a_long_weekend() {
+    const DAY: Duration = Duration::from_hours(24);
+    let (store, _guard) = sqlite().await;
+    commit(&store, vec![change("a", 1)]).await;
+    let prune_after = async |time: Duration| {
+        let backdate = Query::new("test", "UPDATE stanchion_store.feed SET at_us = at_us - $1");
+        let backdate = backdate.bind(i64::try_from(time.as_micros()).unwrap());
+        backdate.execute(&store).await.unwrap();
+        store.prune_feed().await.unwrap()
+    };
+    // From the Thursday before Easter to the Tuesday after it.
+    assert_eq!(prune_after(5 * DAY).await, 0);
+    assert_eq!(prune_after(3 * DAY).await, 1);
 }
 
 /// Opens the database with the shortest retention.
@@ -470,4 +488,49 @@ async fn changes_since_a_restore_follow_its_gap(Subject { store, .. }: Subject) 
     store.renew_incarnation().await.unwrap();
     commit(&store, vec![change("new", 1)]).await;
     assert_eq!(keys_after_gap(&store, &saved).await, ["new"]);
+}
+
+async fn a_restored_position_continues_within_a_transaction(Subject { store, .. }: Subject) {
+    commit(&store, vec![change("read", 1), change("waiting", 1)]).await;
+    commit(&store, vec![change("new", 1)]).await;
+    let restored = ClientPosition::restored(1);
+    assert_eq!(keys_after_gap(&store, &restored).await, ["waiting", "new"]);
+}
+
+#[tokio::test]
+async fn a_search_by_time_allows_for_a_clock_that_was_set_back() {
+    let (store, _guard) = sqlite().await;
+    let keys = ["old", "wanted", "set back", "new"];
+    commit(&store, keys.map(|key| change(key, 1)).into()).await;
+    for (key, minutes) in [("old", 120_i64), ("set back", 30)] {
+        let sql = "UPDATE stanchion_store.feed SET at_us = at_us - $2 * 60000000 WHERE key = $1";
+        let backdate = Query::new("test", sql).bind(key.to_owned()).bind(minutes);
+        backdate.execute(&store).await.unwrap();
+    }
+    let since = store.clock().now().saturating_sub(Duration::from_mins(10));
+    let position = store.position_before(since).await.unwrap();
+    assert_eq!(
+        delivered(&mut store.tail_from("test", position)).await,
+        expected(&[("wanted", 1), ("set back", 1), ("new", 1)])
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn the_first_unread_entry_on_postgres_can_be_older_than_a_read_one() {
+    let (store, _guard) = postgres().await;
+    let first_unread = async |position: &ClientPosition| {
+        let mut snapshot = backend(&store).begin().await.unwrap();
+        position.first_unread_postgres(&mut snapshot).await.unwrap()
+    };
+    commit(&store, vec![change("read", 1)]).await;
+    let mut slow = store.begin().await.unwrap();
+    append(&mut slow, vec![change("slow", 1), change("slow", 2)]).await;
+    commit(&store, vec![change("fast", 1)]).await;
+    let position = store.newest_change().await.unwrap();
+    assert_eq!(first_unread(&position).await, None);
+    slow.commit().await.unwrap();
+    assert_eq!(first_unread(&position).await, Some(2));
+    let page = store.changes(&position, 1).await.unwrap().unwrap();
+    assert_eq!(first_unread(&page.next).await, Some(3));
 }

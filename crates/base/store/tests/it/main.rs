@@ -11,6 +11,7 @@ mod pending;
 mod postgres;
 mod postgres_barrier;
 mod postgres_defaults;
+mod postgres_durability;
 mod postgres_hints;
 mod postgres_history;
 mod postgres_migrations;

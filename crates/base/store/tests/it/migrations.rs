@@ -1,9 +1,11 @@
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
+use std::sync::Barrier;
 
 use rusqlite::Connection;
 use stanchion_store::postgres::query;
-use stanchion_store::{Incompatible, MIGRATIONS, Migration, Migrations, StoreError};
+use stanchion_store::query::Query;
+use stanchion_store::{Incompatible, MIGRATIONS, Migration, Migrations, Registry, StoreError};
 use stanchion_testkit::{assert_contains, assert_matches, on_both_databases};
 
 use crate::databases::{Guard, Subject, backend, sqlite};
@@ -12,7 +14,8 @@ on_both_databases! {
     migrating_again_does_nothing
     the_error_for_an_old_schema_names_the_command
     a_changed_migration_is_rejected
-    steps_of_a_newer_version_are_ignored
+    a_newer_schema_is_refused
+    a_failed_step_undoes_those_of_all_crates
     each_refusal_names_a_release_and_the_next_step
     concurrent_migrations_apply_each_step_once
 }
@@ -36,6 +39,19 @@ const NEW: Migrations = Migrations {
     component: "shop",
     sqlite: &[ONE, TWO],
     postgres: &[ONE, TWO],
+};
+const NONSENSE: Migration = Migration {
+    sql: "nonsense",
+    ..ONE
+};
+const BROKEN: Migrations = Migrations {
+    component: "broken",
+    sqlite: &[NONSENSE],
+    postgres: &[NONSENSE],
+};
+const NO_PROCESSES: Registry = Registry {
+    component: "shop",
+    query: || Query::new("processes", "SELECT a FROM shop_one WHERE false"),
 };
 
 async fn migrating_again_does_nothing(Subject { store, .. }: Subject) {
@@ -94,13 +110,24 @@ async fn a_changed_migration_is_rejected(Subject { store, .. }: Subject) {
     }
 }
 
-async fn steps_of_a_newer_version_are_ignored(Subject { store, .. }: Subject) {
+async fn a_newer_schema_is_refused(Subject { store, .. }: Subject) {
     store.migrate(&[NEW]).await.unwrap();
+    for result in [
+        store.migrate(&[OLD]).await.map(drop),
+        store.check_schema(&[OLD]).await,
+    ] {
+        assert_matches!(
+            result,
+            Err(StoreError::Incompatible(Incompatible::TooNew { .. }))
+        );
+    }
+}
+
+async fn a_failed_step_undoes_those_of_all_crates(Subject { store, .. }: Subject) {
+    store.migrate(&[OLD]).await.unwrap();
+    store.migrate(&[NEW, BROKEN]).await.unwrap_err();
     store.check_schema(&[OLD]).await.unwrap();
-    assert_eq!(store.migrate(&[OLD]).await.unwrap(), 0);
-    assert_eq!(store.describe_newer_schema(&[NEW]).await.unwrap(), None);
-    let warning = store.describe_newer_schema(&[OLD]).await.unwrap().unwrap();
-    assert!(warning.contains("`shop` has version 2 instead of 1"));
+    assert_eq!(store.migrate(&[NEW]).await.unwrap(), 1);
 }
 
 async fn concurrent_migrations_apply_each_step_once(Subject { guard, .. }: Subject) {
@@ -128,7 +155,7 @@ async fn each_refusal_names_a_release_and_the_next_step(Subject { store, guard }
         (
             "INSERT INTO {table} (version, name, checksum, applied_by, min_release)
              VALUES (3, '', '', '99.9.0', '99.8.0'), (4, '', '', '99.11.0', '99.10.0')",
-            "use Stanchion 99.10.0 or newer",
+            "Stanchion 99.11.0, which is too new",
         ),
         (
             "UPDATE {table} SET checksum = ''",
@@ -164,23 +191,18 @@ fn version_and_rows(path: &Path) -> (i64, i64) {
 
 #[tokio::test]
 async fn the_copy_of_a_sqlite_file_has_all_writes_from_before_the_upgrade_and_no_step_of_it() {
-    const BROKEN: Migrations = Migrations {
-        component: "broken",
-        sqlite: &[Migration {
-            sql: "nonsense",
-            ..ONE
-        }],
-        postgres: &[],
-    };
     let (store, guard) = sqlite().await;
     store.migrate(&[OLD]).await.unwrap();
     let path = store.config().sqlite_path().unwrap().unwrap();
-    let old_server = Connection::open(&path).unwrap();
-    let mut insert = old_server
+    let application = Connection::open(&path).unwrap();
+    let mut insert = application
         .prepare("INSERT INTO shop_one VALUES (1)")
         .unwrap();
     insert.execute([]).unwrap();
-    store.upgrade(&[NEW, BROKEN]).await.unwrap_err();
+    store
+        .upgrade(&[NEW, BROKEN], NO_PROCESSES)
+        .await
+        .unwrap_err();
     assert_eq!(version_and_rows(&path), (1, 1));
 
     insert.execute([]).unwrap();
@@ -188,7 +210,10 @@ async fn the_copy_of_a_sqlite_file_has_all_writes_from_before_the_upgrade_and_no
     let partial = copy.with_added_extension("partial");
     std::fs::write(&partial, "left by a crash").unwrap();
     let other = guard.open_again().await;
-    let (first, second) = tokio::join!(store.upgrade(&[NEW]), other.upgrade(&[NEW]));
+    let (first, second) = tokio::join!(
+        store.upgrade(&[NEW], NO_PROCESSES),
+        other.upgrade(&[NEW], NO_PROCESSES)
+    );
     assert_eq!(first.unwrap().copy.xor(second.unwrap().copy).unwrap(), copy);
     insert.execute([]).unwrap();
     assert_eq!(version_and_rows(&path), (2, 3));
@@ -198,11 +223,33 @@ async fn the_copy_of_a_sqlite_file_has_all_writes_from_before_the_upgrade_and_no
 }
 
 #[tokio::test]
+async fn an_interrupted_upgrade_of_a_sqlite_file_commits_nothing() {
+    static HANDOVER: Barrier = Barrier::new(2);
+    // Holds up the writer's thread within the transaction.
+    const PAUSING: Registry = Registry {
+        query: || {
+            HANDOVER.wait();
+            HANDOVER.wait();
+            (NO_PROCESSES.query)()
+        },
+        ..NO_PROCESSES
+    };
+    let (store, _guard) = sqlite().await;
+    store.migrate(&[OLD]).await.unwrap();
+    tokio::select! {
+        result = store.upgrade(&[NEW], PAUSING) => panic!("{result:?}"),
+        _has_begun = tokio::task::spawn_blocking(|| HANDOVER.wait()) => {}
+    }
+    HANDOVER.wait();
+    assert_eq!(store.migrate(&[NEW]).await.unwrap(), 1);
+}
+
+#[tokio::test]
 async fn a_sqlite_file_is_not_upgraded_without_its_copy() {
     let (store, _guard) = sqlite().await;
     store.migrate(&[OLD]).await.unwrap();
     std::fs::create_dir(store.upgrade_copy_path().unwrap()).unwrap();
-    let result = store.upgrade(&[NEW]).await;
+    let result = store.upgrade(&[NEW], NO_PROCESSES).await;
     assert_matches!(result, Err(StoreError::CopyFailed { .. }));
     assert_eq!(store.pending_migrations(&[NEW]).await.unwrap().len(), 1);
 }

@@ -8,6 +8,7 @@ use stanchion_kernel::{Clock, Entropy, Ids, Uuid};
 use stanchion_store::objects::{
     Collected, IfAlive, Inbox, ObjectKey, Objects, ObjectsError, Wanted,
 };
+use stanchion_store::query::Query;
 use stanchion_store::{Store, StoreError};
 use stanchion_testkit::{
     Azure, Direction, Proxy, S3, TempDir, assert_contains, assert_matches, eventually,
@@ -25,7 +26,9 @@ on_both_databases! {
     a_failed_deletion_does_not_delay_others
     referenced_objects_are_never_collected
     only_the_owner_of_a_store_deletes_objects
+    a_snapshot_of_the_owner_deletes_no_objects
     a_store_without_the_newest_objects_gets_no_owner
+    of_two_stores_only_the_first_to_be_written_is_used
     #[ignore = "needs moto (S3)"]
     a_slow_deletion_in_s3_delays_only_its_own_object
 }
@@ -316,6 +319,26 @@ async fn only_the_owner_of_a_store_deletes_objects(Subject { store, guard }: Sub
     assert_matches!(refused, Err(ObjectsError::NotOwner { .. }));
 }
 
+async fn a_snapshot_of_the_owner_deletes_no_objects(Subject { store, .. }: Subject) {
+    let directory = TempDir::new().unwrap();
+    let objects = open(&store, &directory);
+    let key = key("photo");
+    objects.stage(&key).await.unwrap();
+    assert!(put(&objects, &key).await);
+    objects.take_ownership(IfAlive::Refuse).await.unwrap();
+    objects.check_owner().await.unwrap();
+
+    let go_back = "UPDATE stanchion_store.object_heartbeats SET beats = beats - 1";
+    Query::new("test", go_back).execute(&store).await.unwrap();
+    let refused = objects.collect(Duration::ZERO, 10).await;
+    assert_matches!(refused, Err(ObjectsError::NotOwner { .. }));
+    objects.take_ownership(IfAlive::Force).await.unwrap();
+    assert_eq!(
+        objects.collect(Duration::ZERO, 10).await.unwrap().deleted,
+        1
+    );
+}
+
 #[tokio::test]
 async fn a_store_is_taken_only_after_the_heartbeat_of_its_owner_has_expired() {
     let (store, guard) = crate::databases::sqlite().await;
@@ -350,6 +373,40 @@ async fn a_store_is_taken_only_after_the_heartbeat_of_its_owner_has_expired() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn an_object_is_found_if_its_volume_returns_during_the_read() {
+    let (store, _guard) = crate::databases::postgres().await;
+    let directory = TempDir::new().unwrap();
+    let away = TempDir::new().unwrap();
+    let objects = open(&store, &directory);
+    let key = key("photo");
+    objects.record_identity().await.unwrap();
+    assert!(put(&objects, &key).await);
+    std::fs::rename(directory.path(), away.path()).unwrap();
+    std::fs::create_dir(directory.path()).unwrap();
+    let read = || objects.get_checked(&key, Wanted::All);
+    assert_matches!(read().await, Err(ObjectsError::OtherStore));
+
+    // The lock stops the read between the missing object and the check of the store.
+    let mut tx = store.begin().await.unwrap();
+    let lock = Query::new("test", "LOCK TABLE stanchion_store.object_store");
+    lock.run_in(&mut tx, |_| Ok(())).await.unwrap();
+    let mount = async {
+        let sql = "SELECT 1 FROM pg_locks JOIN pg_database ON oid = database
+            WHERE NOT granted AND datname = current_database()";
+        eventually("the read waits", TEST_TIMEOUT, || async {
+            let waiting = Query::new("test", sql).read(&store, |_| Ok(()));
+            !waiting.await.unwrap().is_empty()
+        })
+        .await;
+        std::fs::rename(away.path(), directory.path()).unwrap();
+        tx.rollback().await.unwrap();
+    };
+    let (found, ()) = tokio::join!(read(), mount);
+    assert_eq!(found.unwrap().bytes, 5);
+}
+
 async fn a_store_without_the_newest_objects_gets_no_owner(Subject { store, .. }: Subject) {
     let directory = TempDir::new().unwrap();
     let other_directory = TempDir::new().unwrap();
@@ -377,6 +434,31 @@ async fn a_store_without_the_newest_objects_gets_no_owner(Subject { store, .. }:
     other.check_content().await.unwrap();
     hold(&store, ids().next(), &key("new")).await;
     let refused = other.check_content().await;
+    assert_matches!(refused, Err(ObjectsError::OtherStore));
+}
+
+async fn of_two_stores_only_the_first_to_be_written_is_used(Subject { store, .. }: Subject) {
+    let directories = [TempDir::new().unwrap(), TempDir::new().unwrap()];
+    let [one, other] = directories.each_ref().map(|path| open(&store, path));
+    one.claim().await.unwrap();
+    other.claim().await.unwrap();
+    let (first, second) = match tokio::join!(one.record_identity(), other.record_identity()) {
+        (Ok(()), Err(ObjectsError::OtherStore)) => (one, other),
+        (Err(ObjectsError::OtherStore), Ok(())) => (other, one),
+        results => panic!("{results:?}"),
+    };
+    first.check_identity().await.unwrap();
+    for refused in [
+        second.check_identity().await,
+        second.check_content().await,
+        second.claim().await,
+    ] {
+        assert_matches!(refused, Err(ObjectsError::OtherStore));
+    }
+
+    second.take_ownership(IfAlive::Refuse).await.unwrap();
+    second.record_identity().await.unwrap();
+    let refused = first.record_identity().await;
     assert_matches!(refused, Err(ObjectsError::OtherStore));
 }
 

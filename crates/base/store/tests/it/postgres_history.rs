@@ -10,7 +10,7 @@ use stanchion_store::{Reserved, Store, StoreConfig};
 use stanchion_testkit::{Postgres, PostgresOptions, Proxy, assert_matches, eventually};
 
 use crate::databases::{Guard, backend, migrated, postgres_alone};
-use crate::feed::{append, change, commit, delivered, expected, without_retention};
+use crate::feed::{append, change, commit, delivered, expected, keys_after_gap, without_retention};
 
 /// Uses transaction ids up to a number.
 async fn use_ids_until(server: &Postgres, last: u64) {
@@ -86,6 +86,42 @@ async fn a_dump_from_a_cluster_with_higher_transaction_ids_disturbs_no_consumer(
     assert_eq!(page.entries.len(), 1);
     use_ids_until(&young, 4_000).await;
     assert_eq!(delivered(&mut tail).await, []);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn slow_waiting_changes_follow_the_gap_after_pg_upgrade() {
+    let (store, guard) = postgres_alone().await;
+    let server = server(&guard);
+    commit(&store, vec![change("read", 1)]).await;
+    let saved = store.newest_change().await.unwrap();
+    commit(&store, vec![change("waiting", 1)]).await;
+
+    server.upgrade().await;
+    let upgraded = migrated(&server.url()).await;
+    commit(&upgraded, vec![change("new", 1)]).await;
+    assert_eq!(keys_after_gap(&upgraded, &saved).await, ["waiting", "new"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn another_postgres_cluster_keeps_the_feed_even_if_it_is_from_the_future() {
+    let (store, guard) = postgres_alone().await;
+    let server = server(&guard);
+    let move_cluster =
+        "UPDATE stanchion_store.instance SET cluster = 1, written_by = pg_current_xact_id()";
+    let saved = store.newest_change().await.unwrap();
+    commit(&store, vec![change("waiting", 1)]).await;
+    server.psql(move_cluster).await;
+    assert_eq!(keys_after_gap(&store, &saved).await, ["waiting"]);
+
+    let dumped = "UPDATE stanchion_store.feed SET xid = '1000000'";
+    server.psql(dumped).await;
+    server.psql(move_cluster).await;
+    assert!(store.is_new_from_dump().await.unwrap());
+    let saved = saved.in_dump(backend(&store)).await.unwrap();
+    assert_eq!(keys_after_gap(&store, &saved).await, ["waiting"]);
+    assert!(!store.is_new_from_dump().await.unwrap());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -214,7 +250,7 @@ async fn a_role_without_administrative_functions_detects_a_dump_and_a_promotion(
     let copy = migrated(url).await;
     assert_matches!(claim(&copy).await, Err(ObjectsError::NotOwner { .. }));
     let mut copied = copy.tail("test", Start::Oldest).await.unwrap();
-    assert_eq!(delivered(&mut copied).await, []);
+    assert_eq!(delivered(&mut copied).await, expected(&[("before", 1)]));
 
     demote(&server).await;
     server.start_again().await;

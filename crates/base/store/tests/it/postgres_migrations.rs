@@ -5,10 +5,9 @@ use std::time::Duration;
 use sqlx::{Connection as _, Executor as _, PgConnection};
 use stanchion_kernel::{Clock, Entropy, Timestamp};
 use stanchion_store::postgres::{query_scalar, script};
-use stanchion_store::{Migration, Migrations, Store, StoreConfig, StoreError};
-use stanchion_testkit::{
-    Database, Postgres, assert_contains, assert_lacks, eventually, hold, within,
-};
+use stanchion_store::query::Query;
+use stanchion_store::{Migration, Migrations, Registry, Store, StoreError};
+use stanchion_testkit::{Database, Postgres, assert_contains, assert_lacks, eventually, within};
 use tokio::task::JoinHandle;
 
 use crate::databases::{backend, open};
@@ -97,10 +96,7 @@ async fn a_migration_gives_up_and_names_the_blocking_session_without_its_query()
         .await
         .unwrap();
     let migration = start(&store, &[TABLES, COLUMNS]);
-    for _attempt in 0..3 {
-        wait_for_waiters(&observer, "relation", 1).await;
-        wait_for_waiters(&observer, "relation", 0).await;
-    }
+    wait_for_waiters(&observer, "relation", 1).await;
     time.advance(Duration::from_mins(10));
     let error = finish(migration).await.unwrap_err().to_string();
     assert_contains(&error, "application 'report'");
@@ -110,51 +106,65 @@ async fn a_migration_gives_up_and_names_the_blocking_session_without_its_query()
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
-async fn an_interrupted_index_is_rebuilt_once_by_competing_processes() {
+async fn an_index_that_an_interrupted_migration_has_left_invalid_is_rebuilt() {
     let (database, store, mut report) = shop_with_report().await;
     report.execute(SALE).await.unwrap();
-    let interrupted = start(&store, &[TABLES, INDEX]);
-    wait_for_waiters(&store, "virtualxid", 1).await;
-    script(SALE).execute(backend(&store).pool()).await.unwrap();
-    interrupted.abort();
-    wait_for_waiters(&store, "virtualxid", 0).await;
+    let mut interrupted = PgConnection::connect(database.url()).await.unwrap();
+    interrupted.execute("SET lock_timeout = 1").await.unwrap();
+    interrupted.execute(INDEX.sql).await.unwrap_err();
+    report.execute("COMMIT").await.unwrap();
     assert_eq!(database.psql(IS_VALID).await.trim(), "f");
 
-    let first = start(&store, &[TABLES, INDEX]);
-    wait_for_waiters(&store, "virtualxid", 1).await;
-    let second = start(&store, &[TABLES, INDEX]);
-    wait_for_waiters(&store, "advisory", 1).await;
-    // A second process that never let go would now have passed its deadlock check, and make the
-    // first one the victim.
-    hold(
-        "longer than `deadlock_timeout`",
-        Duration::from_millis(1_100),
-    )
-    .await;
-    report.execute("COMMIT").await.unwrap();
-    assert_eq!(finish(first).await.unwrap(), 1);
-    assert_eq!(finish(second).await.unwrap(), 0);
-    assert_eq!(database.psql(IS_VALID).await.trim(), "t");
-
-    // The state after a crash between the statement and its record.
-    database
-        .psql("DELETE FROM stanchion_shop.migrations WHERE version = 2")
-        .await;
     assert_eq!(finish(start(&store, &[TABLES, INDEX])).await.unwrap(), 1);
+    assert_eq!(database.psql(IS_VALID).await.trim(), "t");
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_process_that_registers_during_a_migration_undoes_it() {
+    const NEW: Migrations = Migrations {
+        component: "shop",
+        sqlite: &[],
+        postgres: &[TABLES, COLUMNS],
+    };
+    // Each look finds a later time, like that of a process that renews its registration.
+    const REGISTRY: Registry = Registry {
+        component: "shop",
+        query: || {
+            let sql =
+                "SELECT sku AS name, clock_timestamp() AS expires_at FROM stanchion_shop.stock";
+            Query::new("processes", sql)
+        },
+    };
+    let (_database, store, mut report) = shop_with_report().await;
+    let register = async {
+        wait_for_waiters(&store, "relation", 1).await;
+        let register = "INSERT INTO stanchion_shop.stock VALUES ('old-server'); COMMIT";
+        report.execute(register).await.unwrap();
+    };
+    let (result, ()) = tokio::join!(store.upgrade(&[NEW], REGISTRY), register);
+    assert_contains(&result.unwrap_err().to_string(), "(old-server)");
+    assert_eq!(store.pending_migrations(&[NEW]).await.unwrap().len(), 1);
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_view_that_stops_a_migration_is_named() {
+    const DROP: Migration = Migration {
+        sql: "DROP TABLE stanchion_shop.orders",
+        ..COLUMNS
+    };
+    let (database, store, _report) = shop_with_report().await;
+    let view = "CREATE VIEW open_orders AS TABLE stanchion_shop.orders";
+    database.psql(view).await;
+    let error = finish(start(&store, &[TABLES, DROP])).await.unwrap_err();
+    assert_contains(&error.to_string(), "view open_orders");
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL and PgBouncer"]
-async fn a_step_outside_a_transaction_has_to_bypass_the_pooler() {
-    let (_pooler, database, config) = pooled().await;
-    let store = open(config.clone()).await;
-    let error = finish(start(&store, &[TABLES, INDEX])).await.unwrap_err();
-    assert_contains(&error.to_string(), "`database.direct_url`");
-    let direct_url = Some(database.url().to_owned());
-    let store = open(StoreConfig {
-        direct_url,
-        ..config
-    })
-    .await;
+async fn a_migration_works_through_a_pooler() {
+    let (_pooler, _database, config) = pooled().await;
+    let store = open(config).await;
     assert_eq!(finish(start(&store, &[TABLES, INDEX])).await.unwrap(), 2);
 }

@@ -474,7 +474,9 @@ async fn a_cold_connection_needs_no_further_round_trip(fixture: &Fixture) {
         .iter()
         .find(|exchange| exchange.pipelines.concat().concat().contains("INSERT"));
     let statements: Vec<_> = write.unwrap().pipelines.iter().map(Vec::len).collect();
-    assert_eq!(statements, [2, 4], "{exchanges:#?}");
+    // Behind a pooler, the last pipeline also raises `synchronous_commit`.
+    let last = if fixture.pooler.is_some() { 5 } else { 4 };
+    assert_eq!(statements, [2, last], "{exchanges:#?}");
 }
 
 async fn run_case(is_pooled: bool, case: impl AsyncFnOnce(&Fixture)) {
