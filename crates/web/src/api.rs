@@ -51,7 +51,7 @@ impl Api {
             // The router would silently replace a schema with a later one of the same name.
             schemas.extend(route.schemas);
             for (_, operation) in route.paths.paths.values_mut().flat_map(operations) {
-                describe::operation(operation, route.info.access, route.info.kind);
+                describe::operation(operation, &route.info);
                 if route.info.is_repeatable {
                     repeatable.extend(operation.operation_id.clone());
                 }

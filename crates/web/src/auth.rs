@@ -16,7 +16,6 @@ use axum::http::{HeaderMap, HeaderValue};
 use stanchion_kernel::Clock;
 
 use crate::background::Background;
-use crate::client_addr::is_forwarded;
 use crate::config::AuthConfig;
 use crate::keys::Keys;
 use crate::limits::ClientLimits;
@@ -112,8 +111,7 @@ impl Authenticator {
         client: IpAddr,
         limits: Option<ClientLimits<'_>>,
     ) -> (Caller, Option<Problem>) {
-        let is_direct = matches!(access, Access::KeyIfForwarded(_)) && !is_forwarded(headers);
-        if access == Access::Open || is_direct {
+        if access == Access::Open {
             return (Caller::anonymous(client), None);
         }
         let anonymous_allowed = self.anonymous_read && matches!(access, Access::AnonymousRead(_));
@@ -190,12 +188,17 @@ impl Authenticator {
             return Err(Problem::new(ProblemKind::QUOTA_EXCEEDED).retry_after(1));
         }
         let record = match access {
-            // Telemetry and alerts are needed most while the database is down.
-            Access::Operator | Access::AnyKey | Access::Key(Scope::TelemetryWrite) => {
+            // Metrics, telemetry and alerts are needed most while the database is down.
+            Access::Operator
+            | Access::AnyKey
+            | Access::Key(Scope::MetricsRead | Scope::TelemetryWrite) => {
                 self.keys.verify_operator(key.id, &key.secret).await?
             }
-            Access::AnonymousRead(_) => self.keys.verify_read(key.id, &key.secret).await?,
-            Access::Open | Access::Either(..) | Access::Key(_) | Access::KeyIfForwarded(_) => {
+            // Cached pages, buckets in Redis and fallbacks need no database either.
+            Access::AnonymousRead(_) | Access::Key(Scope::LimitsCheck) => {
+                self.keys.verify_read(key.id, &key.secret).await?
+            }
+            Access::Open | Access::Either(..) | Access::Key(_) => {
                 self.keys.verify(key.id, &key.secret).await?
             }
         };

@@ -40,6 +40,17 @@ pub async fn read(headers: &HeaderMap, body: Body, limits: BodyLimits) -> Result
     read_checked(headers, body, limits, |_| Ok(())).await
 }
 
+/// Reads a body that anyone can send. It may have only 4 KiB, which must arrive within two seconds.
+pub(crate) async fn read_small(headers: &HeaderMap, body: Body) -> Result<Bytes, Problem> {
+    let limits = BodyLimits {
+        max_bytes: 4 << 10,
+        read_timeout: Duration::from_secs(2),
+    };
+    tokio::time::timeout(limits.read_timeout, read(headers, body, limits))
+        .await
+        .map_err(|_| Problem::new(ProblemKind::REQUEST_TIMEOUT))?
+}
+
 /// Reads the whole body, unless `admit` rejects one of its chunks.
 pub(crate) async fn read_checked(
     headers: &HeaderMap,

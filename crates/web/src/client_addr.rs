@@ -72,14 +72,6 @@ impl TrustedProxies {
     }
 }
 
-/// Whether a proxy has marked the request. This needs no trust in the sender, because such a header
-/// only ever takes rights away.
-pub(crate) fn is_forwarded(headers: &HeaderMap) -> bool {
-    headers.keys().map(HeaderName::as_str).any(|name| {
-        name.starts_with("x-forwarded-") || matches!(name, "forwarded" | "via" | "x-real-ip")
-    })
-}
-
 /// Parses the `for` parameter of an element of `Forwarded`.
 fn forwarded_for(element: &str) -> Option<IpAddr> {
     let mut named = element.split(';').filter_map(|pair| {

@@ -138,7 +138,8 @@ pub fn body_hash(body: &[u8]) -> u64 {
 }
 
 /// Identifies a resource in this incarnation of the database. Most reservations are at version 1,
-/// so without it any of their tags would match any other.
+/// so without it any of their tags would match any other. The refund recipe in `docs/payments.md`
+/// reads it from the start of a tag.
 fn origin(host: &Host, resource: &str) -> u64 {
     host.store.incarnation() ^ body_hash(resource.as_bytes())
 }

@@ -19,8 +19,7 @@ section! {
         listen: SocketAddr = SocketAddr::from(([127, 0, 0, 1], 8080)), Address;
         /// Address of a separate listener for `/metrics`, `/healthz` and `/readyz`, which needs no
         /// credentials. If unset, the API serves `/metrics`, and requires an API key with the scope
-        /// `metrics:read`, unless `listen` is a loopback address and the request has no forwarding
-        /// header.
+        /// `metrics:read`.
         metrics_listen: Option<SocketAddr> = None, Address;
         /// PEM file with the certificate chain. If unset, the server uses plain HTTP.
         tls_certificate: Option<PathBuf> = None, Path;
@@ -117,7 +116,7 @@ impl HttpConfig {
     }
 
     /// Whether other machines can reach the API without a proxy on this one.
-    pub(crate) fn is_public(&self) -> bool {
+    fn is_public(&self) -> bool {
         !self.listen.ip().to_canonical().is_loopback()
     }
 

@@ -12,7 +12,6 @@ use stanchion_limiter::tower::{POLICY, STATE};
 use tower_http::cors::{AllowOrigin, CorsLayer};
 
 use crate::config::HttpConfig;
-use crate::response_shape::IgnoredFields;
 
 /// Time for which a browser may cache the response to a preflight request.
 const MAX_AGE: Duration = Duration::from_mins(10);
@@ -72,7 +71,6 @@ pub(crate) fn layer(config: &HttpConfig) -> Result<Option<CorsLayer>, NotAnOrigi
             STATE,
             custom("cache-status"),
             crate::idempotency::REPLAYED,
-            IgnoredFields::HEADER,
             custom("x-request-id"),
             custom("traceresponse"),
         ])

@@ -14,7 +14,7 @@ use utoipa::openapi::{Components, InfoBuilder, License, OpenApi, RefOr, Schema, 
 
 use crate::auth::Access;
 use crate::problem::{FieldProblem, ProblemKind, ProblemSchema};
-use crate::route::RouteKind;
+use crate::route::{RouteInfo, RouteKind};
 
 pub(crate) use generators::adapt_to_generators;
 pub use headers::{IdempotencyKey, IfMatch, OptionalIfMatch};
@@ -26,7 +26,8 @@ const SCHEME: &str = "bearer";
 const DESCRIPTION: &str = "A product catalog. Errors have the media type `application/problem+json` (RFC 9457); their `type` is the URL of \
      an explanation. All responses have the header `X-Request-Id`. Every `GET` evaluates `If-Match` and `If-None-Match`. Other \
      operations reject a precondition that they do not list with 400. They also reject an `Idempotency-Key` that they do not list, \
-     unless `x-repeatable` lists them as safe to repeat.";
+     unless `x-repeatable` lists them as safe to repeat. Operations under `/v1` reject a query parameter that they do not list \
+     with 400, and an unknown field of a JSON body with 422.";
 
 #[derive(utoipa::OpenApi)]
 #[openapi(components(schemas(ProblemSchema, FieldProblem)))]
@@ -66,7 +67,8 @@ pub(crate) fn add_schema(schemas: &mut Schemas, name: &str, schema: RefOr<Schema
 }
 
 /// Adds the access of an operation, and the problems that every operation of its kind can return.
-pub(crate) fn operation(operation: &mut Operation, access: Access, route_kind: RouteKind) {
+pub(crate) fn operation(operation: &mut Operation, route: &RouteInfo) {
+    let access = route.access;
     let extension = ExtensionsBuilder::new()
         .add("x-access", access.to_string())
         .build();
@@ -76,7 +78,7 @@ pub(crate) fn operation(operation: &mut Operation, access: Access, route_kind: R
         .merge(extension);
     operation.security = Some(security(access));
     let mut problems = vec![ProblemKind::BAD_REQUEST, ProblemKind::INTERNAL];
-    if route_kind != RouteKind::Probe {
+    if route.kind != RouteKind::Probe {
         problems.extend([
             ProblemKind::QUOTA_EXCEEDED,
             ProblemKind::OVERLOADED,
@@ -93,6 +95,9 @@ pub(crate) fn operation(operation: &mut Operation, access: Access, route_kind: R
             ProblemKind::STORAGE_FULL,
         ]);
     }
+    if route.rejects_body {
+        problems.push(ProblemKind::VALIDATION);
+    }
     for kind in problems {
         add_problem(&mut operation.responses.responses, kind);
     }
@@ -102,7 +107,7 @@ fn security(access: Access) -> Vec<SecurityRequirement> {
     let needed = |scope: crate::auth::Scope| SecurityRequirement::new(SCHEME, [scope.as_str()]);
     match access {
         Access::Open => Vec::new(),
-        Access::AnonymousRead(scope) | Access::KeyIfForwarded(scope) => {
+        Access::AnonymousRead(scope) => {
             vec![SecurityRequirement::default(), needed(scope)]
         }
         Access::AnyKey => vec![SecurityRequirement::new(SCHEME, [""; 0])],

@@ -4,7 +4,6 @@ mod query;
 
 use std::str::FromStr;
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::{FromRequest, FromRequestParts, Path, Request};
@@ -91,12 +90,9 @@ impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Small<T> {
     type Rejection = Problem;
 
     async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
-        let limits = BodyLimits {
-            max_bytes: 4 << 10,
-            read_timeout: Duration::from_secs(2),
-        };
-        let read = tokio::time::timeout(limits.read_timeout, json_body(request, limits)).await;
-        let bytes = read.map_err(|_| Problem::new(ProblemKind::REQUEST_TIMEOUT))??;
+        let (parts, body): (Parts, Body) = request.into_parts();
+        require_json(&parts)?;
+        let bytes = body::read_small(&parts.headers, body).await?;
         Ok(Self(json::parse(&bytes)?))
     }
 }
@@ -257,7 +253,8 @@ fn duplicate(name: &str) -> Problem {
     Problem::new(ProblemKind::BAD_REQUEST).detail(format!("duplicate parameter `{name}`"))
 }
 
-/// Error for an unknown parameter.
+/// Error for an unknown parameter. The middleware returns it for any that the route does not
+/// declare, so a handler needs it only for the last arm of a `match`.
 pub fn unknown(name: &str) -> Problem {
     let shown: String = name.chars().filter(|c| !c.is_control()).take(64).collect();
     Problem::new(ProblemKind::BAD_REQUEST).detail(format!("unknown parameter `{shown}`"))

@@ -18,7 +18,7 @@ use crate::problem::{Problem, ProblemKind};
 use crate::route::RouteInfo;
 
 pub use fingerprint::fingerprint;
-pub use once::{KeyedResponse, OnceError, run_once};
+pub use once::{KeyedResponse, OnceError, claim_shared, run_once};
 
 const FIELD: HeaderName = HeaderName::from_static("idempotency-key");
 /// Header of a response that was stored by an earlier request.
@@ -93,11 +93,30 @@ pub async fn once(
     let Some(key) = key else {
         return write(None).await;
     };
-    let write = async |tx: &mut Tx| {
-        let (parts, body) = write(Some(tx)).await?.into_parts();
-        Ok::<_, Problem>(stored(parts.status, &parts.headers, &collect(body).await?))
-    };
+    let write = async |tx: &mut Tx| to_stored(write(Some(tx)).await?).await;
     respond(run_once(host, &key, write).await?)
+}
+
+/// Like [`once`], but also refuses a request that another caller has applied with the same key.
+///
+/// # Errors
+/// `already-applied`, and those of [`once`].
+pub async fn once_for_all_callers(
+    host: &Host,
+    key: Option<IdempotencyKey>,
+    write: impl AsyncFnOnce(Option<&mut Tx>) -> Result<Response, Problem>,
+) -> Result<Response, Problem> {
+    let Some(key) = key else {
+        return write(None).await;
+    };
+    let write = async |tx: &mut Tx| to_stored(write(Some(tx)).await?).await;
+    let keyed = once::run_once_for_all_callers(host, &key, write).await?;
+    respond(keyed.ok_or(ProblemKind::ALREADY_APPLIED)?)
+}
+
+async fn to_stored(response: Response) -> Result<StoredResponse, Problem> {
+    let (parts, body) = response.into_parts();
+    Ok(stored(parts.status, &parts.headers, &collect(body).await?))
 }
 
 /// Returns the first response, which is marked if the request was a retry.

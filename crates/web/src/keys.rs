@@ -5,6 +5,7 @@
 //! nor revoked here.
 
 mod cache;
+mod revocation;
 mod rows;
 
 use std::convert::Infallible;
@@ -24,6 +25,8 @@ use crate::name_set::NameSet;
 use crate::scope::Scope;
 use cache::Cache;
 
+pub use revocation::Revocation;
+
 /// Schema of the API keys, people and the audit log. It needs the schema of `stanchion-store`.
 pub const MIGRATIONS: Migrations = migrations! {
     component: "web",
@@ -37,6 +40,7 @@ pub const MIGRATIONS: Migrations = migrations! {
         "0007_provider_accounts",
         "0008_people_by_account",
         "0009_account_emails",
+        "0010_backfill",
     ],
 };
 
@@ -53,9 +57,10 @@ const REFRESH: Duration = Duration::from_millis(200);
 const MAX_DESCENDANTS: u32 = 1_000;
 /// Scope of the keys that each server loads before their first use.
 pub const OPERATOR_SCOPE: &str = Scope::Ops.as_str();
-/// The same holds for senders of telemetry and of alerts.
-const OUTAGE_SCOPES: [&str; 3] = [
+/// The same holds for readers of metrics, and for senders of telemetry and of alerts.
+const OUTAGE_SCOPES: [&str; 4] = [
     OPERATOR_SCOPE,
+    Scope::MetricsRead.as_str(),
     Scope::TelemetryWrite.as_str(),
     Scope::TelemetryPeer.as_str(),
 ];
@@ -226,7 +231,7 @@ impl Keys {
         Ok(Some(record))
     }
 
-    /// Like [`Keys::verify`], for requests that a cache may serve. A key that this server has
+    /// Like [`Keys::verify`], for requests that may need no database. A key that this server has
     /// verified never waits for the database, because [`Keys::follow`] removes revoked keys. It
     /// stays valid for the time of [`Keys::valid_in_outage`] after the last successful poll of the
     /// change feed.
@@ -354,53 +359,6 @@ impl Keys {
     /// they are valid or not.
     pub async fn created_by_person(&self, person: Uuid) -> Result<Vec<Uuid>, StoreError> {
         rows::created_by_person(&self.store, person).await
-    }
-
-    /// Revokes a key. Its descendants stay valid. Returns `false` if it does not exist or is
-    /// already revoked. `by` is `None` for the command line.
-    pub async fn revoke(&self, id: Uuid, by: Option<&Caller>) -> Result<bool, StoreError> {
-        Ok(self.revoke_some(id, false, by).await? > 0)
-    }
-
-    /// Revokes a key and all keys that it has created, directly or through other keys. Returns the
-    /// number of keys that were not revoked before. After an error, another call continues.
-    pub async fn revoke_with_descendants(
-        &self,
-        id: Uuid,
-        by: Option<&Caller>,
-    ) -> Result<usize, StoreError> {
-        let mut total = 0;
-        loop {
-            let revoked = self.revoke_some(id, true, by).await?;
-            total += revoked;
-            if revoked < MAX_DESCENDANTS as usize {
-                return Ok(total);
-            }
-        }
-    }
-
-    /// Revokes up to [`MAX_DESCENDANTS`] keys in one transaction, oldest first.
-    async fn revoke_some(
-        &self,
-        id: Uuid,
-        with_descendants: bool,
-        by: Option<&Caller>,
-    ) -> Result<usize, StoreError> {
-        let mut tx = self.store.begin().await?;
-        let revoked = rows::revoke(&mut tx, id, with_descendants, MAX_DESCENDANTS).await?;
-        if revoked.is_empty() {
-            tx.rollback().await?;
-            return Ok(0);
-        }
-        for (key, name) in &revoked {
-            let entry = Entry::new(by, Action::KeyRevoked)
-                .target(key, name)
-                .detail("descendant_of", (*key != id).then(|| format!("key:{id}")));
-            audit::record(&mut tx, entry).await?;
-        }
-        let revoked: Vec<Uuid> = revoked.into_iter().map(|(key, _)| key).collect();
-        self.commit_revocation(tx, &revoked).await?;
-        Ok(revoked.len())
     }
 
     /// Commits a transaction that has ended these keys or sessions, and removes them from every

@@ -37,6 +37,7 @@ use utoipa::ToSchema;
 
 use crate::caller::{Caller, Identity};
 use crate::problem::Problem;
+use crate::route::RouteInfo;
 
 pub(crate) use stored::CurrentLimits;
 pub use stored::StoredLimits;
@@ -60,8 +61,10 @@ pub struct RouteLimit {
 }
 
 impl RouteLimit {
-    fn covers(&self, route: &str) -> bool {
-        self.routes.is_empty() || self.routes.iter().any(|covered| covered == route)
+    fn covers(&self, route: &RouteInfo) -> bool {
+        let name = route.name();
+        let is_named = |covered: &String| *covered == name || route.bulk_of == Some(covered);
+        self.routes.is_empty() || self.routes.iter().any(is_named)
     }
 }
 
@@ -104,6 +107,7 @@ pub enum Callers {
 
 /// Rate limits of one route.
 pub(crate) struct RouteLimits {
+    /// The bucket key of limits per route, which a bulk route shares with its single form.
     route: Arc<str>,
     anonymous: CallerLimits,
     authenticated: CallerLimits,
@@ -189,12 +193,11 @@ pub struct LimitHeaders {
 
 impl RouteLimits {
     /// Selects the limits of a route.
-    pub(crate) fn new(limits: &[RouteLimit], method: &str, path: &str) -> Self {
-        let route = format!("{method} {path}");
+    pub(crate) fn new(limits: &[RouteLimit], route: &RouteInfo) -> Self {
         let class = |without: Callers| {
             let bound = limits
                 .iter()
-                .filter(|limit| limit.callers != without && limit.covers(&route));
+                .filter(|limit| limit.callers != without && limit.covers(route));
             CallerLimits::new(bound.map(|limit| (Arc::clone(&limit.limit), limit.per)))
         };
         let anonymous = class(Callers::Authenticated);
@@ -208,7 +211,7 @@ impl RouteLimits {
             unauthenticated,
             anonymous,
             authenticated,
-            route: route.into(),
+            route: route.bulk_of.map_or_else(|| route.name().into(), Arc::from),
         }
     }
 

@@ -3,14 +3,15 @@
 //!
 //! 1. [`handle`]: admission, then the request id, trace, metrics and log line.
 //! 2. [`within_deadline`]: the timeout, and panics.
-//! 3. [`for_caller`]: authentication, rate limits, preconditions, idempotency keys that the route
-//!    would ignore, replication, and the count of refusals.
-//! 4. [`under_load`]: mitigations, the memory for the body and the adaptive concurrency limit, then
-//!    the handler.
+//! 3. [`for_caller`]: authentication, rate limits, preconditions, idempotency keys and query
+//!    parameters that the route would ignore, replication, and the count of refusals.
+//! 4. [`under_load`]: mitigations, a body that the route would ignore, the memory for the body and
+//!    the adaptive concurrency limit, then the handler.
 
 mod admission;
 mod bodies;
 mod detach;
+mod item_limits;
 mod metrics;
 mod permits;
 mod preconditions;
@@ -20,7 +21,7 @@ mod request_scope;
 mod security_headers;
 mod state;
 mod steps;
-mod views;
+mod undeclared;
 
 use std::panic::AssertUnwindSafe;
 use std::pin::pin;
@@ -47,6 +48,7 @@ use bodies::BodyPermit;
 use preconditions::Preconditions;
 use request_scope::RequestScope;
 
+pub use item_limits::ItemLimits;
 pub use state::{AdoptContext, MiddlewareConfig};
 pub(crate) use state::{Middleware, Shared};
 
@@ -128,7 +130,7 @@ async fn for_caller(route: &Middleware, client: Client, request: Request, next: 
     };
     let identity = caller.identity.clone();
     let preconditions = idempotency::check_supported(info, request.headers())
-        .and_then(|()| views::check_supported(info, request.uri()))
+        .and_then(|()| undeclared::check_query(info, request.uri()))
         .and_then(|()| Preconditions::read(info, request.headers()));
     let mut response = match (refusal, preconditions) {
         (Some(problem), _) | (None, Err(problem)) => problem.into_response(),
@@ -164,7 +166,11 @@ async fn under_load(
         return Ok(([(ACCEPT_ENCODING, "identity")], problem).into_response());
     }
     route.apply_mitigations(&caller)?;
+    undeclared::check_body(&route.route.info, &mut request).await?;
     let memory = route.read_body(&caller, &mut request).await?;
+    if route.route.info.bulk_of.is_some() {
+        request.extensions_mut().insert(ItemLimits(route.clone()));
+    }
     let slot = route.wait_for_slot(&caller).await?;
     if let Some(slot) = slot.filter(Slot::is_limited) {
         request.extensions_mut().insert(caller);

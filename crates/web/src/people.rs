@@ -437,7 +437,7 @@ impl People {
     }
 
     fn check_changeable(&self, person: &Person, by: Option<&Caller>) -> Result<(), PeopleError> {
-        // A role from a later release could have any scope.
+        // A damaged role could have been any, so only an owner may repair it.
         require_role(by, person.role.parse().unwrap_or(Role::Owner))?;
         if self.is_temporary(by) && person.process_tag.is_none() {
             return Err(PeopleError::TemporaryCaller);

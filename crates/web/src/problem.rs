@@ -141,6 +141,11 @@ impl Problem {
         self.0.detail.as_deref()
     }
 
+    /// Value of the `Retry-After` header.
+    pub fn retry_after_seconds(&self) -> Option<u32> {
+        self.0.retry_after_seconds
+    }
+
     /// Serializes the body. Without a request id, it has no `instance`.
     pub fn to_json(&self, request_id: &str) -> Vec<u8> {
         let wire = Wire {

@@ -1,8 +1,4 @@
 //! Roles of people, which are names for sets of scopes.
-//!
-//! A person's row has only the role's name, and a release gives no scopes to a name that it does
-//! not know. Do not store a new role as an older one with an extra column: an older server would
-//! change only the first half.
 
 use std::str::FromStr;
 

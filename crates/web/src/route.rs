@@ -1,22 +1,19 @@
 //! The declaration of a route: its handler, its access, and the way in which the middleware treats
 //! it.
 
-use std::sync::Arc;
-
 use axum::handler::Handler;
-use axum::middleware::from_fn_with_state;
 use axum::routing::{MethodRouter, get};
 use stanchion_guard::Class;
 use utoipa::ToSchema;
-use utoipa::openapi::path::{Operation, PathItem};
+use utoipa::openapi::path::{Operation, ParameterIn, PathItem};
 use utoipa::openapi::{Paths, RefOr, Schema};
 use utoipa_axum::router::UtoipaMethodRouter;
 
 use crate::auth::Access;
-use crate::response_shape::{self, IgnoredFields, ResponseShape};
 
-/// The query parameters that select a shopper's view of the catalog.
-const VIEW_PARAMETERS: [&str; 2] = ["market", "locale"];
+/// Start of the paths that reject undeclared input. Others, such as `/media` and the console, must
+/// accept the parameters that CDNs, links and identity providers append.
+const API_PREFIX: &str = "/v1/";
 
 /// A route whose handler has the state `S`.
 ///
@@ -64,9 +61,11 @@ pub struct RouteInfo {
     /// Whether the OpenAPI operation declares `Idempotency-Key`, which obliges the handler to honor
     /// it.
     pub has_idempotency_key: bool,
-    /// Which of the parameters `market` and `locale` the OpenAPI operation does not declare. A
-    /// route of the catalog refuses those.
-    pub unsupported_views: Vec<&'static str>,
+    /// The query parameters that the OpenAPI operation declares. The middleware rejects all others.
+    /// `None` outside `/v1`, where any parameter is accepted.
+    pub query_parameters: Option<Vec<String>>,
+    /// Whether the route is a write under `/v1` whose OpenAPI operation declares no body.
+    pub rejects_body: bool,
     /// Whether the route is a write that is [safe to repeat](Route::repeatable) without an
     /// idempotency key.
     pub is_repeatable: bool,
@@ -74,6 +73,8 @@ pub struct RouteInfo {
     pub is_compressed: bool,
     /// Whether a success promises a write that survives a failover, see [`Route::volatile`].
     pub is_durable: bool,
+    /// The route of which this one is the [bulk form](Route::bulk_of).
+    pub bulk_of: Option<&'static str>,
 }
 
 /// Kind of a route, which determines its limits on concurrency and time.
@@ -124,10 +125,9 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
         let (method, path, operation) = only_operation(&mut paths);
         let has_if_match = has_parameter(operation, "If-Match");
         let has_idempotency_key = has_parameter(operation, "Idempotency-Key");
-        let unsupported_views = VIEW_PARAMETERS
-            .into_iter()
-            .filter(|name| !has_parameter(operation, name))
-            .collect();
+        let is_api = path.starts_with(API_PREFIX);
+        let query_parameters = is_api.then(|| query_parameters(operation));
+        let rejects_body = is_api && method != "GET" && operation.request_body.is_none();
         Self {
             info: RouteInfo {
                 method,
@@ -137,10 +137,12 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
                 kind: RouteKind::Ordinary,
                 has_if_match,
                 has_idempotency_key,
-                unsupported_views,
+                query_parameters,
+                rejects_body,
                 is_repeatable: false,
                 is_compressed: false,
                 is_durable: method != "GET" && access != Access::Operator,
+                bulk_of: None,
             },
             schemas,
             paths,
@@ -196,32 +198,20 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
         self
     }
 
+    /// Marks a route whose items stand for requests of another one, such as
+    /// `POST /v1/limits/check`. That route's rate limits apply too, and the handler must charge
+    /// them for each further item with [`ItemLimits`](crate::ItemLimits).
+    #[must_use]
+    pub fn bulk_of(mut self, route: &'static str) -> Self {
+        self.info.bulk_of = Some(route);
+        self
+    }
+
     /// Compresses the response. This pays for lists, but would delay the lines of a stream that
     /// reports progress.
     #[must_use]
     pub fn compressed(mut self) -> Self {
         self.info.is_compressed = true;
-        self
-    }
-
-    /// Marks a `PUT` whose body can be a response that the client has read, possibly from a newer
-    /// release. The unknown fields of such a body do not reach the handler, and the header
-    /// `Ignored-Fields` names them.
-    ///
-    /// # Panics
-    /// If the route needs no API key, because the middleware does not bound the body of an
-    /// anonymous caller.
-    #[must_use]
-    pub fn accepts_response(mut self, shape: ResponseShape) -> Self {
-        assert!(
-            matches!(self.info.access, Access::Key(_)),
-            "the route must need an API key"
-        );
-        for (_, operation) in self.paths.paths.values_mut().flat_map(operations) {
-            IgnoredFields::describe(operation);
-        }
-        let layer = from_fn_with_state(Arc::new(shape), response_shape::handle);
-        self.handler = self.handler.route_layer(layer);
         self
     }
 
@@ -255,10 +245,12 @@ impl RouteInfo {
             kind: RouteKind::Light,
             has_if_match: false,
             has_idempotency_key: false,
-            unsupported_views: VIEW_PARAMETERS.to_vec(),
+            query_parameters: None,
+            rejects_body: false,
             is_repeatable: false,
             is_compressed: false,
             is_durable: false,
+            bulk_of: None,
         }
     }
 
@@ -283,6 +275,18 @@ fn only_operation(paths: &mut Paths) -> (&'static str, String, &Operation) {
 fn has_parameter(operation: &Operation, name: &str) -> bool {
     let mut parameters = operation.parameters.iter().flatten();
     parameters.any(|parameter| matches!(parameter, RefOr::T(inline) if inline.name == name))
+}
+
+fn query_parameters(operation: &Operation) -> Vec<String> {
+    let parameters = operation.parameters.iter().flatten();
+    parameters
+        .filter_map(|parameter| match parameter {
+            RefOr::T(inline) if inline.parameter_in == ParameterIn::Query => {
+                Some(inline.name.clone())
+            }
+            _ => None,
+        })
+        .collect()
 }
 
 /// Operations of a path with their methods.

@@ -40,7 +40,7 @@ impl Routers {
         let monitoring = router(&shared, probes.cloned().map(without_credentials).collect());
         let public = api.routes.into_iter();
         let public: Vec<Route> = public
-            .filter_map(|route| on_public_listener(route, &host.http))
+            .filter(|route| is_on_public_listener(&route.info, &host.http))
             .collect();
         let routes = public.iter().map(|route| route.info.clone()).collect();
         let mut public = router(&shared, public);
@@ -59,20 +59,10 @@ impl Routers {
     }
 }
 
-/// A probe with a scope, such as `/metrics`, moves to the separate listener if there is one. A
-/// direct request on loopback needs no credentials.
-fn on_public_listener(mut route: Route, http: &HttpConfig) -> Option<Route> {
-    if route.info.kind == RouteKind::Probe
-        && let Some(scope) = route.info.access.scope()
-    {
-        if http.metrics_listen.is_some() {
-            return None;
-        }
-        if !http.is_public() {
-            route.info.access = Access::KeyIfForwarded(scope);
-        }
-    }
-    Some(route)
+/// A probe with a scope, such as `/metrics`, moves to the separate listener if there is one.
+fn is_on_public_listener(route: &RouteInfo, http: &HttpConfig) -> bool {
+    let is_private_probe = route.kind == RouteKind::Probe && route.access.scope().is_some();
+    !is_private_probe || http.metrics_listen.is_none()
 }
 
 fn without_credentials(mut route: Route) -> Route {

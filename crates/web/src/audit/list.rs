@@ -35,7 +35,7 @@ pub struct StoredEntry {
     pub id: i64,
     /// Time of the change.
     pub occurred_at: Timestamp,
-    /// Name of the action. It can come from a later release.
+    /// Name of the action.
     pub action: String,
     /// Id of the actor, such as `person:ID`.
     pub actor: String,

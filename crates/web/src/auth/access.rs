@@ -15,10 +15,6 @@ pub enum Access {
     AnyKey,
     /// Credentials with the scope.
     Key(Scope),
-    /// Credentials with the scope if the request has a forwarding header, and none otherwise. It is
-    /// for a listener on loopback, which only this machine can reach, unless a proxy on this
-    /// machine passes on the requests of others.
-    KeyIfForwarded(Scope),
     /// Credentials with one of the scopes. The handler decides what each of them may see.
     Either(Scope, Scope),
     /// Credentials with the scope `ops`. They are accepted without the database, and have no rate
@@ -31,10 +27,7 @@ impl Access {
     pub const fn scope(self) -> Option<Scope> {
         match self {
             Self::Open | Self::AnyKey => None,
-            Self::AnonymousRead(scope)
-            | Self::Key(scope)
-            | Self::KeyIfForwarded(scope)
-            | Self::Either(scope, _) => Some(scope),
+            Self::AnonymousRead(scope) | Self::Key(scope) | Self::Either(scope, _) => Some(scope),
             Self::Operator => Some(Scope::Ops),
         }
     }
@@ -53,7 +46,6 @@ impl fmt::Display for Access {
             Self::AnyKey => f.write_str("any key"),
             Self::AnonymousRead(scope) => write!(f, "anonymous or {scope}"),
             Self::Key(scope) => write!(f, "{scope}"),
-            Self::KeyIfForwarded(scope) => write!(f, "{scope} if forwarded"),
             Self::Either(first, second) => write!(f, "{first} or {second}"),
             Self::Operator => Scope::Ops.fmt(f),
         }

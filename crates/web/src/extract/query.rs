@@ -17,15 +17,15 @@ use utoipa::openapi::schema::{KnownFormat, ObjectBuilder, SchemaFormat, Type};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{IntoParams, PartialSchema, ToSchema};
 
-use super::{MAX_LIMIT, Parameters, duplicate, unknown};
+use super::{MAX_LIMIT, Parameters, duplicate};
 use crate::problem::{Problem, ProblemKind};
 
 /// Parsed query parameters. Name the same struct in `params(…)` of the route's `#[utoipa::path]`.
 ///
 /// A field can be a `bool`, a `u32`, an `i64`, an enum, or any type that is deserialized from a
-/// string. It can also be an `Option` of these, or a `Vec` if the parameter can be repeated. An
-/// unknown, duplicate, missing or invalid parameter returns `bad-request`, except that an invalid
-/// `cursor` returns `invalid-cursor`.
+/// string. It can also be an `Option` of these, or a `Vec` if the parameter can be repeated. A
+/// duplicate, missing or invalid parameter returns `bad-request`, except that an invalid `cursor`
+/// returns `invalid-cursor`. The middleware has already rejected those that are not declared.
 ///
 /// Bounds in `#[param(…)]` only describe the parameter. As with a body, the field's type or the
 /// handler enforces them.
@@ -41,12 +41,6 @@ pub trait QueryParameters: DeserializeOwned + IntoParams {
     fn error_detail(_name: &str) -> Option<String> {
         None
     }
-
-    /// Whether a parameter is ignored instead of rejected. A route that was released without any
-    /// parameters has ignored all, so it must keep doing that when it gets its first one.
-    fn ignores(_name: &str) -> bool {
-        false
-    }
 }
 
 impl<T: QueryParameters, S: Send + Sync> FromRequestParts<S> for Query<T> {
@@ -61,9 +55,7 @@ impl<T: QueryParameters, S: Send + Sync> FromRequestParts<S> for Query<T> {
 fn parse<T: QueryParameters>(parameters: Parameters) -> Result<T, Problem> {
     let mut by_name: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (name, value) in parameters {
-        if !T::ignores(&name) {
-            by_name.entry(name).or_default().push(value);
-        }
+        by_name.entry(name).or_default().push(value);
     }
     // Serde's errors do not name the field, but it stops at the first error, so the error belongs
     // to the last parameter read.
@@ -78,8 +70,6 @@ fn parse<T: QueryParameters>(parameters: Parameters) -> Result<T, Problem> {
 
 #[derive(Debug, thiserror::Error)]
 enum QueryError {
-    #[error("unknown parameter")]
-    Unknown,
     #[error("duplicate parameter")]
     Duplicate,
     #[error("`{0}` is required")]
@@ -91,7 +81,6 @@ enum QueryError {
 impl QueryError {
     fn into_problem<T: QueryParameters>(self, name: &str) -> Problem {
         let detail = match &self {
-            Self::Unknown => return unknown(name),
             Self::Duplicate => return duplicate(name),
             Self::Invalid(_) if name == "cursor" => return ProblemKind::INVALID_CURSOR.into(),
             Self::Missing(missing) => T::error_detail(missing),
@@ -184,14 +173,9 @@ impl<'de> Deserializer<'de> for Values<'_> {
         visitor.visit_enum(StrDeserializer::<QueryError>::new(self.single()?))
     }
 
-    /// Rejects a parameter for which the struct has no field, even without `deny_unknown_fields`.
-    fn deserialize_ignored_any<V: Visitor<'de>>(self, _: V) -> Result<V::Value, QueryError> {
-        Err(QueryError::Unknown)
-    }
-
     forward_to_deserialize_any! {
         i8 i16 i32 u8 u16 u64 f32 f64 char str string bytes byte_buf unit unit_struct newtype_struct
-        tuple tuple_struct map struct identifier
+        tuple tuple_struct map struct identifier ignored_any
     }
 }
 
@@ -322,7 +306,6 @@ mod tests {
             ("", "`name` is required"),
             ("name=a&name=a", "duplicate parameter `name`"),
             ("name=a&cursor=x&cursor=x", "duplicate parameter `cursor`"),
-            ("name=a&page%0A=2", "unknown parameter `page`"),
             ("name=%00", "the query contains a NUL character"),
             ("name=a&details", "`details` must be `true` or `false`"),
             ("name=a&offset=x", "`offset` must be an integer"),
@@ -356,7 +339,6 @@ mod tests {
             ("", "choose a color"),
             ("color=pink", "choose a color"),
             ("color=red&color=red", "duplicate parameter `color`"),
-            ("color=red&size=1", "unknown parameter `size`"),
         ] {
             let problem = extract::<Paint>(query).await.unwrap_err();
             assert_eq!(problem.detail_text(), Some(detail), "{query}");

@@ -40,16 +40,35 @@ pub async fn run_once<E: From<OnceError>>(
     key: &IdempotencyKey,
     write: impl AsyncFnOnce(&mut Tx) -> Result<StoredResponse, E>,
 ) -> Result<KeyedResponse, E> {
-    let keep = Duration::from_secs(host.http.idempotency_retention_seconds);
     let mut tx = host.store.begin().await.map_err(OnceError::from)?;
-    let claimed = key
-        .claim(&mut tx, keep)
-        .await
-        .map_err(|error| match error {
-            StoreError::Busy(_) => OnceError::KeyInUse,
-            error => error.into(),
-        })?;
-    match claimed {
+    let claim = claim(host, key, &mut tx).await?;
+    finish(claim, key, tx, write).await
+}
+
+/// Like [`run_once`], but changes nothing and returns `None` if another caller has applied the same
+/// request with the same key.
+pub(super) async fn run_once_for_all_callers<E: From<OnceError>>(
+    host: &Host,
+    key: &IdempotencyKey,
+    write: impl AsyncFnOnce(&mut Tx) -> Result<StoredResponse, E>,
+) -> Result<Option<KeyedResponse>, E> {
+    let mut tx = host.store.begin().await.map_err(OnceError::from)?;
+    let claim = key.claim_for_all_callers(&mut tx, retention(host)).await;
+    let Some(claim) = claim.map_err(claim_error)? else {
+        tx.rollback().await.map_err(OnceError::from)?;
+        return Ok(None);
+    };
+    finish(claim, key, tx, write).await.map(Some)
+}
+
+/// Runs `write` if the key is fresh, and ends the transaction of the claim.
+async fn finish<E: From<OnceError>>(
+    claim: Claim,
+    key: &IdempotencyKey,
+    mut tx: Tx,
+    write: impl AsyncFnOnce(&mut Tx) -> Result<StoredResponse, E>,
+) -> Result<KeyedResponse, E> {
+    match claim {
         Claim::Mismatch => Err(OnceError::KeyReused.into()),
         Claim::Answered(response) => {
             tx.rollback().await.map_err(OnceError::from)?;
@@ -62,5 +81,47 @@ pub async fn run_once<E: From<OnceError>>(
             tx.commit().await.map_err(OnceError::from)?;
             Ok(KeyedResponse::First(response))
         }
+    }
+}
+
+/// Claims the [shared form](IdempotencyKey::shared) of a key, in the transaction that has claimed
+/// the key itself, and stores a `note` with it. If another caller has done so first, it returns
+/// that caller's note instead.
+///
+/// # Errors
+/// As for [`run_once`].
+pub async fn claim_shared(
+    host: &Host,
+    key: &IdempotencyKey,
+    tx: &mut Tx,
+    note: &[u8],
+) -> Result<Option<Vec<u8>>, OnceError> {
+    let shared = key.shared();
+    match claim(host, &shared, tx).await? {
+        Claim::Mismatch => Err(OnceError::KeyReused),
+        Claim::Answered(first) => Ok(Some(first.body)),
+        Claim::Fresh => {
+            let stored = StoredResponse {
+                body: note.to_vec(),
+                ..StoredResponse::empty()
+            };
+            shared.respond(tx, &stored).await?;
+            Ok(None)
+        }
+    }
+}
+
+async fn claim(host: &Host, key: &IdempotencyKey, tx: &mut Tx) -> Result<Claim, OnceError> {
+    key.claim(tx, retention(host)).await.map_err(claim_error)
+}
+
+fn retention(host: &Host) -> Duration {
+    Duration::from_secs(host.http.idempotency_retention_seconds)
+}
+
+fn claim_error(error: StoreError) -> OnceError {
+    match error {
+        StoreError::Busy(_) => OnceError::KeyInUse,
+        error => error.into(),
     }
 }

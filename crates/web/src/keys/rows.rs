@@ -26,7 +26,7 @@ pub(super) async fn find_live(
     Ok(found.await?.pop())
 }
 
-/// Finds a valid session and its remaining lifetime. A role from a later release has no scopes.
+/// Finds a valid session and its remaining lifetime. A damaged role has no scopes.
 pub(super) async fn find_session(
     store: &Store,
     id: Uuid,
@@ -117,8 +117,22 @@ pub(super) async fn descendants(
     id: Uuid,
     limit: u32,
 ) -> Result<Vec<KeyRecord>, StoreError> {
-    let list = Query::new("key_descendants", include_str!("descendants.sql")).bind(id);
-    list.bind(i64::from(limit)).read(store, record).await
+    descendants_query(id, limit).read(store, record).await
+}
+
+/// Like [`descendants`], in a transaction.
+pub(super) async fn descendants_in(
+    tx: &mut Tx,
+    id: Uuid,
+    limit: u32,
+) -> Result<Vec<KeyRecord>, StoreError> {
+    descendants_query(id, limit).run_in(tx, record).await
+}
+
+fn descendants_query(id: Uuid, limit: u32) -> Query {
+    Query::new("key_descendants", include_str!("descendants.sql"))
+        .bind(id)
+        .bind(i64::from(limit))
 }
 
 pub(super) async fn created_by_person(

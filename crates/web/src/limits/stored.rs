@@ -95,7 +95,7 @@ impl CurrentLimits {
         Self {
             info: info.clone(),
             configured: configured.to_vec(),
-            fixed: RouteLimits::new(configured, info.method, &info.path),
+            fixed: RouteLimits::new(configured, info),
             has_stored: AtomicBool::new(false),
             with_stored: RwLock::default(),
         }
@@ -112,11 +112,10 @@ impl CurrentLimits {
 
     fn select(&self, stored: &[RouteLimit]) {
         let info = &self.info;
-        let name = self.info.name();
-        let has_stored = stored.iter().any(|limit| limit.covers(&name));
+        let has_stored = stored.iter().any(|limit| limit.covers(info));
         let selected = has_stored.then(|| {
             let all = [&self.configured[..], stored].concat();
-            Arc::new(RouteLimits::new(&all, info.method, &info.path))
+            Arc::new(RouteLimits::new(&all, info))
         });
         let held = self.with_stored.write();
         *held.unwrap_or_else(PoisonError::into_inner) = selected;

@@ -14,7 +14,7 @@ use super::bodies::BodyPermit;
 use super::permits::CallerPermit;
 use super::state::Middleware;
 use crate::audit::Refusal;
-use crate::auth::{Access, Caller, Identity};
+use crate::auth::{Access, Caller, Identity, Scope};
 use crate::authority::Authority;
 use crate::body;
 use crate::gzip;
@@ -49,8 +49,8 @@ impl Middleware {
         (caller, refusal)
     }
 
-    /// Takes the tokens of a request. An operator with valid credentials is never limited, and
-    /// neither is a scrape on loopback.
+    /// Takes the tokens of a request. An operator or a scrape with valid credentials is never
+    /// limited.
     pub(super) async fn check_rate_limits(
         &self,
         caller: &Caller,
@@ -59,7 +59,7 @@ impl Middleware {
     ) -> LimitResult {
         let is_exempt = matches!(
             self.route.info.access,
-            Access::Operator | Access::KeyIfForwarded(_)
+            Access::Operator | Access::Key(Scope::MetricsRead)
         );
         if is_exempt && !is_refused {
             return LimitResult::Allowed(LimitHeaders::default());

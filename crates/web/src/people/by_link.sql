@@ -15,7 +15,6 @@ WHERE NOT EXISTS (SELECT 1 FROM stanchion_web.keys AS k WHERE k.id = creator_id 
     AND NOT EXISTS (
         SELECT 1 FROM ancestor JOIN stanchion_web.people AS creator ON creator.id = creator_person
         WHERE creator.id <> person_id AND (
-            orphaned_at IS NOT NULL OR creator.role <> 'owner' OR creator.removed_at IS NOT NULL OR creator.role_group IS NOT NULL
-            OR coalesce(creator.password_hash, creator.oidc_subject) IS NULL
+            orphaned_at IS NOT NULL OR creator.role_group IS NOT NULL OR coalesce(creator.password_hash, creator.oidc_subject) IS NULL
         )
     )

@@ -21,7 +21,7 @@ pub struct Person {
     pub name: String,
     /// Email address in lower case.
     pub email: String,
-    /// Name of a [`Role`], or of one that a later release has added.
+    /// Name of a [`Role`], unless the row is damaged.
     pub role: String,
     /// Hash in the PHC string format; `None` while a link is pending, and after a removal.
     pub password_hash: Option<String>,
@@ -41,10 +41,9 @@ pub struct Person {
 }
 
 impl Person {
-    /// Whether the person has a password. That of a group's member, which a rollback to 0.2 can
-    /// have left, does not count.
+    /// Whether the person has a password. A group's member never has one.
     pub fn has_password(&self) -> bool {
-        self.password_hash.is_some() && self.group.is_none()
+        self.password_hash.is_some()
     }
 
     /// Forgets the password, and an account that a thief could have linked with it. A group's
@@ -69,8 +68,7 @@ pub struct Account {
     pub issuer: String,
     /// The account's id there, from the claim `sub`.
     pub subject: String,
-    /// The account's verified email address when it was last used; `null` if the provider confirmed
-    /// none, or if it has not been used since release 0.3.
+    /// The account's verified email address when it was last used; `null` if none is known.
     pub email: Option<String>,
 }
 

@@ -211,7 +211,7 @@ pub(super) async fn lasting_owners(
 pub(super) fn any_owner(methods: &SignInMethods) -> Query {
     let sql = "SELECT 1 FROM stanchion_web.people
         WHERE role = 'owner' AND removed_at IS NULL AND process_tag IS NULL
-            AND (($1 AND password_hash IS NOT NULL AND role_group IS NULL) OR oidc_issuer = $2)
+            AND (($1 AND password_hash IS NOT NULL) OR oidc_issuer = $2)
         LIMIT 1";
     Query::new("person_any_owner", sql)
         .bind(methods.passwords)

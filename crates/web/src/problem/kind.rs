@@ -58,6 +58,8 @@ problem_kinds! {
     VALIDATION = "validation", UNPROCESSABLE_ENTITY, "Validation failed";
     /// The idempotency key was used for a different request.
     IDEMPOTENCY_KEY_REUSED = "idempotency-key-reused", UNPROCESSABLE_ENTITY, "Idempotency key reused";
+    /// Another caller has applied the same request with the same idempotency key.
+    ALREADY_APPLIED = "already-applied", UNPROCESSABLE_ENTITY, "Request already applied";
     /// The request costs more tokens than a full bucket has.
     COST_ABOVE_BURST = "cost-above-burst", UNPROCESSABLE_ENTITY, "Cost exceeds the burst";
     /// The receipt of a rate limit check is unknown or has expired.
