@@ -5,7 +5,6 @@ mod depth;
 mod ending;
 mod jitter;
 mod job_store;
-mod never;
 mod page;
 #[cfg(test)]
 mod plans;
@@ -48,6 +47,7 @@ pub const MIGRATIONS: Migrations = migrations! {
         "0006_rates",
         "0007_lost_keys",
         "0008_free_slots",
+        "0009_blocked_state",
     ],
 };
 

@@ -130,6 +130,7 @@ macro_rules! conformance_cases {
             concurrency::a_delayed_job_asks_for_its_slot_when_it_is_due,
             concurrency::slots_change_only_if_their_transaction_commits,
             concurrency::blocked_jobs_are_counted_and_listed_apart,
+            concurrency::a_wait_list_is_counted_where_no_other_job_waits,
             concurrency::a_stuck_key_is_found_among_more_keys_than_are_counted,
             concurrency::many_requests_for_one_key_do_not_delay_another,
             concurrency::racing_servers_keep_the_limit_and_leave_no_job_blocked,

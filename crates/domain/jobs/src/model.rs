@@ -25,4 +25,3 @@ pub use settlement::{Outcome, Settlement};
 pub use trace::Traceparent;
 
 pub(crate) use attempt::message;
-pub(crate) use job::NEVER;

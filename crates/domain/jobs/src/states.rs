@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum State {
-    /// The job waits for a worker, or for its start time.
+    /// The job waits for a worker, for its start time, or for a slot of its concurrency key. In the
+    /// last case, the databases store the state as `blocked`, so that claims do not read the job.
     Waiting,
     /// A worker holds the job.
     Running,
@@ -97,7 +98,7 @@ impl State {
         matches!(self, Self::Completed | Self::Dead | Self::Cancelled)
     }
 
-    /// Returns the stored name.
+    /// Returns the state's name.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
@@ -110,7 +111,7 @@ impl State {
         }
     }
 
-    /// Parses a stored name.
+    /// Parses a state's name.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|state| state.as_str() == text)

@@ -28,7 +28,7 @@ problem_sets! {
     /// Problems of enqueuing a job.
     EnqueueProblems = [
         ProblemKind::INVALID_JSON, ProblemKind::IDEMPOTENCY_IN_PROGRESS, ProblemKind::PAYLOAD_TOO_LARGE,
-        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED,
+        ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::ALREADY_APPLIED,
     ];
     /// Problems of claiming jobs.
     ClaimProblems = [

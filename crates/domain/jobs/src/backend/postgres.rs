@@ -368,14 +368,14 @@ impl JobStore for PostgresJobs {
     async fn put_rate(&self, queue: QueueName, rate: Rate) -> Result<bool, StoreError> {
         let put = rates::put(&self.postgres, &queue, rate);
         let is_stored = self.commit("jobs_put_rate", put).await?;
-        self.hint_all_if(is_stored);
+        self.hint_if(is_stored, names([&queue]));
         Ok(is_stored)
     }
 
     async fn delete_rate(&self, queue: QueueName) -> Result<bool, StoreError> {
         let delete = rates::delete(&self.postgres, &queue);
         let is_deleted = self.commit("jobs_delete_rate", delete).await?;
-        self.hint_all_if(is_deleted);
+        self.hint_if(is_deleted, names([&queue]));
         Ok(is_deleted)
     }
 

@@ -197,7 +197,11 @@ impl<'r, R: Row> Columns<'r, R> {
     }
 }
 
+/// Parses a stored state. Callers see a job without a slot as waiting.
 pub(super) fn state(text: &str) -> Result<State, StoreError> {
+    if text == "blocked" {
+        return Ok(State::Waiting);
+    }
     State::parse(text).ok_or_else(|| corrupt(text))
 }
 

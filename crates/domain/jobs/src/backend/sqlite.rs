@@ -263,16 +263,18 @@ impl JobStore for SqliteJobs {
     }
 
     async fn put_rate(&self, queue: QueueName, rate: Rate) -> Result<bool, StoreError> {
+        let queues = names([&queue]);
         let put = move |connection: &Connection, now| rates::put(connection, now, &queue, rate);
         let is_stored = self.write("jobs_put_rate", put).await?;
-        self.hint_all_if(is_stored);
+        self.hint_if(is_stored, queues);
         Ok(is_stored)
     }
 
     async fn delete_rate(&self, queue: QueueName) -> Result<bool, StoreError> {
+        let queues = names([&queue]);
         let delete = move |connection: &Connection, _| rates::delete(connection, &queue);
         let is_deleted = self.write("jobs_delete_rate", delete).await?;
-        self.hint_all_if(is_deleted);
+        self.hint_if(is_deleted, queues);
         Ok(is_deleted)
     }
 

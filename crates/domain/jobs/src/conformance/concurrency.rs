@@ -7,6 +7,7 @@ use super::cleanup::by_id;
 use super::{LONG, Subject, ids, kind, priority, queue, retry};
 use crate::backend::{Cancelled, Filter, JobStore, Verdict};
 use crate::model::{Concurrency, JobId, NewJob, Outcome, Reason, RunAt, Settlement};
+use crate::states::State;
 
 const DONE: Outcome = Outcome::Completed(None);
 
@@ -190,9 +191,15 @@ pub(super) async fn blocked_jobs_are_counted_and_listed_apart(subject: Subject) 
     let age = counted.blocking_age;
     assert!(age <= subject.now().await.since(moved_at), "{age:?}");
 
-    for (blocked, expected) in [(true, vec![second]), (false, vec![later, first, holder])] {
+    for (state, blocked, expected) in [
+        (None, Some(true), vec![second]),
+        (None, Some(false), vec![later, first, holder]),
+        (Some(State::Waiting), None, vec![later, second, first]),
+        (Some(State::Running), None, vec![]),
+    ] {
         let filter = Filter {
-            blocked: Some(blocked),
+            state,
+            blocked,
             ..Filter::default()
         };
         let page = subject.backend.jobs(filter, None, 9).await.expect("a page");
@@ -206,6 +213,24 @@ pub(super) async fn blocked_jobs_are_counted_and_listed_apart(subject: Subject) 
     assert_eq!(counted.blocking_age, Duration::ZERO);
     assert_eq!(counted.oldest_blocked_age, Duration::ZERO);
     assert_eq!(counted.contended_slots, 0);
+}
+
+pub(super) async fn a_wait_list_is_counted_where_no_other_job_waits(subject: Subject) {
+    for name in ["main", "other"] {
+        let jobs = [4, 0, 9, 9].map(|level| NewJob {
+            queue: queue(name),
+            priority: priority(level),
+            ..subject.keyed("a", 1)
+        });
+        subject.enqueue(jobs.to_vec()).await;
+    }
+    subject.claim_one().await;
+    let depths = subject.backend.depth(9).await.expect("a result");
+    let counts: Vec<_> = depths
+        .iter()
+        .map(|depth| (depth.priority.level(), depth.blocked, depth.contended_slots))
+        .collect();
+    assert_eq!(counts, [(0, 1, 0), (4, 0, 1), (9, 2, 0)].repeat(2));
 }
 
 pub(super) async fn a_stuck_key_is_found_among_more_keys_than_are_counted(subject: Subject) {

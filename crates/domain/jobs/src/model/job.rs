@@ -84,7 +84,7 @@ impl NewJob {
         let is_valid = match self.run_at {
             RunAt::Now => true,
             RunAt::After(delay) => delay <= MAX_DELAY,
-            RunAt::At(at) => (0..NEVER.as_micros()).contains(&at.as_micros()),
+            RunAt::At(at) => (0..RUN_AT_LIMIT.as_micros()).contains(&at.as_micros()),
         };
         if !is_valid {
             return Err(Invalid::RunAt);
@@ -94,8 +94,8 @@ impl NewJob {
 }
 
 const MAX_DELAY: Duration = Duration::from_hours(10 * 366 * 24);
-/// Start of the year 3000, which marks a job as blocked. The migrations contain it too.
-pub(crate) const NEVER: Timestamp = Timestamp::from_micros(32_503_680_000_000_000);
+/// Start of the year 3000. A job must be due before it, also in the SQL function `enqueue`.
+const RUN_AT_LIMIT: Timestamp = Timestamp::from_micros(32_503_680_000_000_000);
 
 /// Earliest start of a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -46,7 +46,7 @@ pub(crate) async fn open(url: &str) -> Store {
     Store::connect(config).await.unwrap()
 }
 
-async fn subject(url: &str) -> Subject {
+pub(crate) async fn subject(url: &str) -> Subject {
     let store = open(url).await;
     let other_store = open(url).await;
     store.ready().await.unwrap();

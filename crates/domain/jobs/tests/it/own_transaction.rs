@@ -218,3 +218,19 @@ async fn a_job_that_still_waits_at_the_commit_stays_the_only_one() {
         assert_eq!(start_syncs(&jobs).await, 1, "{api:?}");
     }
 }
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_sweep_admits_jobs_whatever_the_default_isolation_level_is() {
+    let (_, database) = databases::postgres().await;
+    let name = database.name();
+    let setup = format!(
+        "ALTER DATABASE {name} SET default_transaction_isolation = 'repeatable read';
+        SELECT stanchion_jobs.enqueue('a', 'b', concurrency_key => 'c')"
+    );
+    database.psql(&setup).await;
+    let job_store = stanchion_jobs::open(&databases::open(database.url()).await);
+    job_store.sweep(9).await.unwrap();
+    let admitted = "SELECT state = 'waiting' AND run_at <= now() FROM stanchion_jobs.jobs";
+    assert_eq!(database.psql(admitted).await, "t");
+}

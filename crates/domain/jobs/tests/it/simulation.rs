@@ -28,7 +28,7 @@ const BURST: u32 = 3;
 /// instead.
 const AN_HOUR_OLDER: &str = "
     UPDATE stanchion_jobs.jobs
-    SET run_at = CASE WHEN run_at < '3000-01-01Z' THEN run_at - interval '1 hour' ELSE run_at END,
+    SET run_at = run_at - interval '1 hour',
         created_at = created_at - interval '1 hour', concurrency_since = concurrency_since - interval '1 hour',
         leased_until = leased_until - interval '1 hour', reserved_until = reserved_until - interval '1 hour';
     UPDATE stanchion_jobs.admission_requests SET due_at = due_at - interval '1 hour' WHERE due_at > 'epoch';

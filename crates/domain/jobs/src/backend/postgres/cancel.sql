@@ -21,9 +21,8 @@ WITH given AS MATERIALIZED (
     )
     SELECT id, queue, kind, priority, 'cancelled', args, input, max_attempts, max_lost_leases, timeout_us,
         backoff_base_us, backoff_cap_us, jitter, attempt, failures, lost_leases, alone, percent, progress, traceparent,
-        unique_key, unique_scope, worker, created_at,
-        CASE WHEN run_at = {never} THEN concurrency_since ELSE run_at END,
-        started_at, clock_timestamp(), 'cancelled', NULL, attempts, producer, concurrency_key, concurrency_max
+        unique_key, unique_scope, worker, created_at, run_at, started_at, clock_timestamp(), 'cancelled', NULL, attempts,
+        producer, concurrency_key, concurrency_max
     FROM ended
 ), freed AS (
     DELETE FROM stanchion_jobs.uniques AS u USING ended AS e

@@ -1,16 +1,15 @@
 use stanchion_kernel::Timestamp;
+use stanchion_store::StoreError;
 use stanchion_store::postgres::{Executor, query};
-use stanchion_store::{Statement, StoreError};
 use time::OffsetDateTime;
 
 use super::claim::queue_columns;
 use super::scan_ranges::{End, Index, Position, QueuePriority};
 use crate::backend::QueueDepth;
 use crate::backend::depth::{Count, merge};
-use crate::backend::never::with_never;
 use crate::backend::row::Columns;
 
-pub(super) static DEPTH: Statement = with_never("jobs_depth", include_str!("depth.sql"));
+pub(super) const DEPTH: &str = include_str!("depth.sql");
 
 /// Counts jobs by queue and priority. Known queues are counted from their cursors, running jobs
 /// from `running`. Returns the starts of the next count, too.
@@ -22,7 +21,7 @@ pub(super) async fn depth(
 ) -> Result<(Vec<QueueDepth>, Vec<End>), StoreError> {
     let (queues, levels) = queue_columns(known.iter().map(|(queue, _)| queue));
     let starts = known.iter().map(|(_, start)| start.time.to_datetime());
-    let query = query(DEPTH.postgres(&[]).sql)
+    let query = query(DEPTH)
         .bind(i64::from(count_to))
         .bind(queues)
         .bind(levels)

@@ -35,6 +35,16 @@ WITH RECURSIVE known AS (
     SELECT (SELECT min(h.queue) FROM stanchion_jobs.history AS h WHERE h.state = 'dead' AND h.priority >= 0 AND h.queue > d.queue)
     FROM dead_queues AS d
     WHERE d.queue IS NOT NULL
+), blocked_queues (queue) AS (
+    -- The search runs backward, because the dead entries of a wait list are at its front. The
+    -- condition on the priority is always true, and reserves the index of blocked jobs for counts.
+    SELECT max(queue) FROM stanchion_jobs.jobs WHERE state = 'blocked' AND priority >= 0
+    UNION ALL
+    SELECT (SELECT max(j.queue) FROM stanchion_jobs.jobs AS j WHERE j.state = 'blocked' AND j.priority >= 0 AND j.queue < b.queue)
+    FROM blocked_queues AS b
+    WHERE b.queue IS NOT NULL
+), blocked_priorities AS (
+    SELECT b.queue, p.priority::smallint FROM blocked_queues AS b CROSS JOIN generate_series(0, 9) AS p (priority) WHERE b.queue IS NOT NULL
 )
 SELECT 'ready' AS state, q.queue, q.priority, ready.jobs,
     (extract(epoch FROM statement_timestamp() - (
@@ -84,29 +94,28 @@ CROSS JOIN LATERAL (
     FROM (
         SELECT FROM stanchion_jobs.jobs AS j
         WHERE j.state = 'waiting' AND NOT j.alone AND j.queue = q.queue AND j.priority = q.priority
-            AND j.run_at > statement_timestamp() AND j.run_at < {never}
+            AND j.run_at > statement_timestamp()
         LIMIT 2 * $1
     ) AS first
 ) AS later
 UNION ALL
--- Jobs without a slot. The condition on the priority is always true, and reserves their index for
--- these counts.
+-- Jobs without a slot count as scheduled until they are due.
 SELECT wait_list.state, q.queue, q.priority, count(*), (extract(epoch FROM statement_timestamp() - min(wait_list.since)) * 1000000)::bigint,
     NULL, statement_timestamp()
-FROM queues AS q
+FROM blocked_priorities AS q
 CROSS JOIN LATERAL (
     (
-        SELECT 'blocked' AS state, j.concurrency_since AS since FROM stanchion_jobs.jobs AS j
-        WHERE j.run_at = {never} AND j.priority >= 0 AND NOT j.alone AND j.queue = q.queue AND j.priority = q.priority
-            AND j.concurrency_since <= statement_timestamp()
-        ORDER BY j.concurrency_since
+        SELECT 'blocked' AS state, j.run_at AS since FROM stanchion_jobs.jobs AS j
+        WHERE j.state = 'blocked' AND j.priority >= 0 AND j.queue = q.queue AND j.priority = q.priority
+            AND j.run_at <= statement_timestamp()
+        ORDER BY j.run_at
         LIMIT $1
     )
     UNION ALL
     (
         SELECT 'scheduled', NULL FROM stanchion_jobs.jobs AS j
-        WHERE j.run_at = {never} AND j.priority >= 0 AND NOT j.alone AND j.queue = q.queue AND j.priority = q.priority
-            AND j.concurrency_since > statement_timestamp()
+        WHERE j.state = 'blocked' AND j.priority >= 0 AND j.queue = q.queue AND j.priority = q.priority
+            AND j.run_at > statement_timestamp()
         LIMIT $1
     )
 ) AS wait_list
@@ -116,18 +125,18 @@ UNION ALL
 -- them run or could run.
 SELECT 'blocking', q.queue, holder.priority, count(*) FILTER (WHERE holder.can_run AND first.since <= statement_timestamp()),
     (extract(epoch FROM statement_timestamp() - min(greatest(holder.since, first.since))) * 1000000)::bigint, NULL, statement_timestamp()
-FROM (SELECT DISTINCT queue FROM queues) AS q
+FROM blocked_queues AS q
 CROSS JOIN LATERAL (
     SELECT j.priority, j.concurrency_key, j.concurrency_since AS since, j.state <> 'parked' AND j.run_at <= statement_timestamp() AS can_run
     FROM stanchion_jobs.jobs AS j
-    WHERE j.queue = q.queue AND j.concurrency_key IS NOT NULL AND j.run_at <> {never}
+    WHERE j.queue = q.queue AND j.concurrency_key IS NOT NULL AND j.state <> 'blocked'
     ORDER BY j.concurrency_key
     LIMIT least($1, 10000)
 ) AS holder
 CROSS JOIN LATERAL (
-    SELECT j.concurrency_since AS since FROM stanchion_jobs.jobs AS j
-    WHERE j.queue = q.queue AND j.concurrency_key = holder.concurrency_key AND j.run_at = {never}
-    ORDER BY j.concurrency_since
+    SELECT j.run_at AS since FROM stanchion_jobs.jobs AS j
+    WHERE j.queue = q.queue AND j.concurrency_key = holder.concurrency_key AND j.state = 'blocked'
+    ORDER BY j.run_at
     LIMIT 1
 ) AS first
 GROUP BY q.queue, holder.priority
@@ -136,17 +145,17 @@ UNION ALL
 -- above.
 SELECT 'blocking', q.queue, holder.priority, 0,
     (extract(epoch FROM statement_timestamp() - min(greatest(holder.since, oldest.since))) * 1000000)::bigint, NULL, statement_timestamp()
-FROM queues AS q
+FROM blocked_priorities AS q
 CROSS JOIN LATERAL (
-    SELECT j.concurrency_key, j.concurrency_since AS since FROM stanchion_jobs.jobs AS j
-    WHERE j.run_at = {never} AND j.priority >= 0 AND j.queue = q.queue AND j.priority = q.priority
-        AND j.concurrency_since <= statement_timestamp()
-    ORDER BY j.concurrency_since
+    SELECT j.concurrency_key, j.run_at AS since FROM stanchion_jobs.jobs AS j
+    WHERE j.state = 'blocked' AND j.priority >= 0 AND j.queue = q.queue AND j.priority = q.priority
+        AND j.run_at <= statement_timestamp()
+    ORDER BY j.run_at
     LIMIT least($1, 1000)
 ) AS oldest
 CROSS JOIN LATERAL (
     SELECT j.priority, j.concurrency_since AS since FROM stanchion_jobs.jobs AS j
-    WHERE j.queue = q.queue AND j.concurrency_key = oldest.concurrency_key AND j.run_at <> {never}
+    WHERE j.queue = q.queue AND j.concurrency_key = oldest.concurrency_key AND j.state <> 'blocked'
     ORDER BY j.concurrency_since
     LIMIT 1
 ) AS holder
@@ -178,12 +187,11 @@ CROSS JOIN LATERAL (
 GROUP BY d.queue, letters.priority
 UNION ALL
 -- Jobs with a suspected input.
-SELECT CASE WHEN run_at <= statement_timestamp() THEN 'ready' WHEN run_at = {never} THEN 'blocked' ELSE 'scheduled' END AS state,
+SELECT CASE WHEN run_at <= statement_timestamp() THEN 'ready' ELSE 'scheduled' END AS state,
     queue, priority, count(*),
     (extract(epoch FROM statement_timestamp() - min(since)) * 1000000)::bigint, NULL, statement_timestamp()
 FROM (
-    SELECT queue, priority, run_at,
-        CASE WHEN run_at = {never} THEN concurrency_since ELSE stanchion_jobs.waiting_since(run_at, attempts) END AS since
+    SELECT queue, priority, run_at, stanchion_jobs.waiting_since(run_at, attempts) AS since
     FROM stanchion_jobs.jobs
     WHERE state = 'waiting' AND alone
     LIMIT $1

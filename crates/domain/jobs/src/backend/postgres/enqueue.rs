@@ -4,15 +4,14 @@ use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::postgres::{Executor, InTransaction, PgQuery, PgRow, query};
 use stanchion_store::{Barrier, Statement, StoreError};
 
-use crate::backend::never::with_never;
 use crate::backend::{jitter, micros};
 use crate::error::corrupt;
 use crate::model::{Enqueued, JobId, NewJob, RunAt, UniqueScope};
 
-pub(super) static ENQUEUE: Statement = with_never("jobs_enqueue", include_str!("enqueue.sql"));
+pub(super) const ENQUEUE: &str = include_str!("enqueue.sql");
 pub(super) static ENQUEUE_UNIQUE: Statement =
     Statement::new("jobs_enqueue", include_str!("enqueue_unique.sql"))
-        .with_placeholders(|_| vec![("{enqueue}", ENQUEUE.postgres(&[]).sql.to_owned())]);
+        .with_placeholders(|_| vec![("{enqueue}", ENQUEUE.to_owned())]);
 pub(super) const OWNERS: &str =
     "SELECT key, job FROM stanchion_jobs.uniques WHERE key = ANY ($1::bytea[])";
 const ADMIT: &str = "SELECT stanchion_jobs.admit($1, $2)";
@@ -38,7 +37,7 @@ pub(super) fn without_unique_keys(jobs: &[NewJob]) -> Option<(PgQuery, Vec<Enque
     }
     let jobs: Vec<&NewJob> = jobs.iter().collect();
     Some((
-        bind(ENQUEUE.postgres(&[]).sql, &jobs),
+        bind(ENQUEUE, &jobs),
         all(&jobs, |job| Enqueued::New(job.id)),
     ))
 }

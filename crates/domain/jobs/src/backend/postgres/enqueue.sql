@@ -3,13 +3,13 @@
 INSERT INTO stanchion_jobs.jobs (
     id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, traceparent, unique_key, unique_scope, published_at, producer, created_at, run_at,
-    concurrency_key, concurrency_max, concurrency_since
+    concurrency_key, concurrency_max
 )
 SELECT
-    id, queue, kind, priority, 'waiting', args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
-    backoff_cap_us, jitter, traceparent, unique_key, unique_scope, published_at, producer, statement_timestamp(),
-    CASE WHEN concurrency_key IS NULL THEN due_at ELSE {never} END,
-    concurrency_key, concurrency_max, CASE WHEN concurrency_key IS NOT NULL THEN due_at END
+    id, queue, kind, priority, CASE WHEN concurrency_key IS NULL THEN 'waiting' ELSE 'blocked' END,
+    args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
+    backoff_cap_us, jitter, traceparent, unique_key, unique_scope, published_at, producer, statement_timestamp(), due_at,
+    concurrency_key, concurrency_max
 FROM (
     SELECT g.*, greatest(statement_timestamp(), run_at, statement_timestamp() + delay_us * interval '1 microsecond') AS due_at
     FROM unnest(

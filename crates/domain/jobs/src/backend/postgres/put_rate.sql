@@ -5,7 +5,7 @@ WITH locked AS MATERIALIZED (
 )
 INSERT INTO stanchion_jobs.rates AS old (queue, tokens, period_us, burst, interval_us, full_at_us)
 SELECT $1, $2::bigint, $3::bigint, $4::bigint, $5::bigint, at_us FROM locked
-WHERE (SELECT count(*) FROM stanchion_jobs.rates WHERE queue <> $1) < $6
+WHERE EXISTS (SELECT FROM stanchion_jobs.rates WHERE queue = $1) OR (SELECT count(*) FROM stanchion_jobs.rates) < $6
 ON CONFLICT (queue) DO UPDATE
 SET tokens = excluded.tokens, period_us = excluded.period_us, burst = excluded.burst, interval_us = excluded.interval_us,
     full_at_us = excluded.full_at_us + least(

@@ -4,7 +4,6 @@ use stanchion_store::{Rendered, Statement, StoreError};
 
 use super::claim::columns;
 use super::convert::uuids;
-use crate::backend::never::with_never;
 use crate::backend::page::{Search, paged};
 use crate::backend::{Filter, Page, Range, RunningAttempt, Sample, Scan, Summary, Throughput, row};
 use crate::error::corrupt;
@@ -12,7 +11,7 @@ use crate::model::{ConcurrencyKey, Fence, JobId, JobRow, QueueName, Reason, Work
 use crate::states::State;
 
 pub(super) static UNFINISHED: Statement =
-    with_never("jobs_unfinished", include_str!("unfinished.sql"));
+    Statement::new("jobs_unfinished", include_str!("unfinished.sql"));
 pub(super) static ENDED: Statement = Statement::new("jobs_ended", include_str!("ended.sql"));
 pub(super) const UNFINISHED_BY_ID: &str =
     "SELECT id, queue, kind, state, input, failures, concurrency_key, NULL::text

@@ -1,16 +1,15 @@
 use stanchion_kernel::Uuid;
+use stanchion_store::StoreError;
 use stanchion_store::postgres::{Executor, query};
-use stanchion_store::{Statement, StoreError};
 
 use super::convert::uuids;
 use crate::backend::ending::kept_scope;
-use crate::backend::never::with_never;
 use crate::backend::requeue::{DeadLetter, RequeuedLetter, plan};
 use crate::backend::{Changed, Requeue, row};
 use crate::states::State;
 
 pub(super) const DEAD: &str = include_str!("dead.sql");
-pub(super) static REQUEUE: Statement = with_never("jobs_requeue", include_str!("requeue.sql"));
+pub(super) const REQUEUE: &str = include_str!("requeue.sql");
 
 pub(super) async fn requeue(
     connection: &mut dyn Executor,
@@ -36,7 +35,7 @@ async fn requeue_letters(
         .map(|requeue| requeue.args.as_str())
         .collect();
     let inputs: Vec<[u8; 32]> = requeues.iter().map(|requeue| requeue.input.0).collect();
-    query(REQUEUE.postgres(&[]).sql)
+    query(REQUEUE)
         .bind(ids)
         .bind(args)
         .bind(inputs)

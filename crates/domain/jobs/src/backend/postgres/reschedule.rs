@@ -1,19 +1,17 @@
 //! Statements for jobs that would otherwise wait too long.
 
 use stanchion_kernel::Timestamp;
+use stanchion_store::StoreError;
 use stanchion_store::postgres::{Executor, query, query_scalar};
-use stanchion_store::{Statement, StoreError};
 
 use super::convert::{committed, level};
 use crate::backend::job_store::MAX_LEAD;
-use crate::backend::never::with_never;
 use crate::error::corrupt;
 use crate::model::{JobId, Kind, Priority, QueueName};
 
 pub(super) const REWIND_LEASES: &str = include_str!("rewind_leases.sql");
-pub(super) static REWIND_WAITING: Statement =
-    with_never("jobs_rewind_waiting", include_str!("rewind_waiting.sql"));
-pub(super) static RUN_NOW: Statement = with_never("jobs_run_now", include_str!("run_now.sql"));
+pub(super) const REWIND_WAITING: &str = include_str!("rewind_waiting.sql");
+pub(super) const RUN_NOW: &str = include_str!("run_now.sql");
 const SWEEP: &str = "SELECT stanchion_jobs.sweep($1)";
 pub(super) const PARKED_KINDS: &str = "SELECT DISTINCT kind::text FROM stanchion_jobs.jobs WHERE state = 'parked' AND queue = $1 LIMIT $2";
 
@@ -28,7 +26,7 @@ pub(super) async fn rewind(
     let leases = query(REWIND_LEASES).execute(&mut *connection).await;
     let mut rewound = committed(leases)?;
     for (queue, priority) in queues {
-        let waiting = query(REWIND_WAITING.postgres(&[]).sql)
+        let waiting = query(REWIND_WAITING)
             .bind(queue.as_str())
             .bind(level(*priority));
         rewound += committed(waiting.execute(&mut *connection).await)?;
@@ -37,7 +35,7 @@ pub(super) async fn rewind(
 }
 
 pub(super) async fn run_now(connection: &mut dyn Executor, id: JobId) -> Result<bool, StoreError> {
-    let query = query_scalar(RUN_NOW.postgres(&[]).sql).bind(id.0);
+    let query = query_scalar(RUN_NOW).bind(id.0);
     committed(query.fetch_one(connection).await)
 }
 

@@ -4,14 +4,14 @@ SET run_at = clock_timestamp()
 WHERE id = ANY (ARRAY(
     (
         SELECT id FROM stanchion_jobs.jobs
-        WHERE state = 'waiting' AND NOT alone AND queue = $3 AND priority = $4 AND run_at > $1 AND run_at < {never}
+        WHERE state = 'waiting' AND NOT alone AND queue = $3 AND priority = $4 AND run_at > $1
         ORDER BY run_at
         LIMIT $2
     )
     UNION ALL
     (
         SELECT id FROM stanchion_jobs.jobs
-        WHERE state = 'waiting' AND alone AND queue = $3 AND priority = $4 AND run_at > $1 AND run_at < {never}
+        WHERE state = 'waiting' AND alone AND queue = $3 AND priority = $4 AND run_at > $1
         ORDER BY run_at
         LIMIT $2
     )

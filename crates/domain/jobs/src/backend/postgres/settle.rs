@@ -11,12 +11,10 @@ use tracing::field::display;
 use super::claim::{columns, renew};
 use super::convert::{committed, uuids};
 use crate::backend::ending::{Ending, POSTPONE, by_fence, is_rejection, kept_scope, verdicts};
-use crate::backend::never::with_never;
 use crate::backend::{
     Cancelled, CompletionReport, Heartbeat, RescueRules, RescueScope, Rescued, RunningAttempt,
     Verdict, micros, row,
 };
-use crate::error::corrupt;
 use crate::model::{Fence, JobId, JobResult, Kind, QueueName, Reason, Settlement};
 use crate::states::State;
 
@@ -27,7 +25,7 @@ pub(super) const EXPIRED: &str = include_str!("expired.sql");
 const RESCUE_TIMEOUT: &str = include_str!("rescue_timeout.sql");
 pub(super) const PROLONG: &str = include_str!("prolong.sql");
 pub(super) const UNPARK: &str = include_str!("unpark.sql");
-pub(super) static CANCEL: Statement = with_never("jobs_cancel", include_str!("cancel.sql"));
+pub(super) static CANCEL: Statement = Statement::new("jobs_cancel", include_str!("cancel.sql"));
 pub(super) const DISCARD: &str = include_str!("discard.sql");
 pub(super) const STATE: &str = "SELECT state FROM stanchion_jobs.jobs WHERE id = $1
     UNION ALL
@@ -313,7 +311,7 @@ pub(super) async fn cancel(
         let Some(state) = state else {
             return Ok(Cancelled::NoJob);
         };
-        let state = State::parse(&state).ok_or_else(|| corrupt(state))?;
+        let state = row::state(&state)?;
         if state.is_final() {
             return Ok(Cancelled::Ended(state));
         }

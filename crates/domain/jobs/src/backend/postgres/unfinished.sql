@@ -2,20 +2,20 @@
 -- table for those that look rare.
 SELECT id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, attempt, failures, lost_leases, alone, cancel_requested, percent, progress, traceparent,
-    worker, created_at, CASE WHEN run_at = {never} THEN concurrency_since ELSE run_at END, started_at,
+    worker, created_at, run_at, started_at,
     leased_until, NULL::timestamptz AS finished_at, NULL::text AS reason, NULL::text AS message, attempts::text AS attempts, producer,
     NULL::text AS result, concurrency_key, concurrency_max, blocked, (
         SELECT holder.id FROM stanchion_jobs.jobs AS holder
-        WHERE blocked AND holder.queue = j.queue AND holder.concurrency_key = j.concurrency_key AND holder.run_at <> {never}
+        WHERE blocked AND holder.queue = j.queue AND holder.concurrency_key = j.concurrency_key AND holder.state <> 'blocked'
         ORDER BY holder.concurrency_since, holder.id
         LIMIT 1
     ) AS blocked_by
 FROM stanchion_jobs.jobs AS j
-CROSS JOIN LATERAL (SELECT (run_at = {never} AND concurrency_since <= statement_timestamp()) AS blocked) AS wait_list
+CROSS JOIN LATERAL (SELECT (state = 'blocked' AND run_at <= statement_timestamp()) AS blocked) AS wait_list
 WHERE true
     AND id = :id --? id
     AND id < :before --? before
-    AND state = :state --? state
+    AND (state = :state OR (state = 'blocked' AND :state = 'waiting')) --? state
     AND queue = :queue --? queue
     AND queue = ANY ((SELECT :within::text[])::text[]) --? within
     AND kind = :kind --? kind

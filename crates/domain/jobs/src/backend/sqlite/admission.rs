@@ -4,16 +4,13 @@ use std::collections::BTreeSet;
 
 use rusqlite::{Connection, OptionalExtension as _};
 use stanchion_kernel::Timestamp;
-use stanchion_store::{Statement, StoreError};
+use stanchion_store::StoreError;
 
-use crate::backend::never::with_never;
 use crate::model::JobId;
 
-pub(super) static SLOTS: Statement = with_never("jobs_slots", include_str!("slots.sql"));
-pub(super) static WAIT_LIST: Statement =
-    with_never("jobs_wait_list", include_str!("wait_list.sql"));
-pub(super) const ADMIT: &str =
-    "UPDATE stanchion_jobs_jobs SET run_at_us = ?2, concurrency_since_us = ?2 WHERE id = ?1";
+pub(super) const SLOTS: &str = include_str!("slots.sql");
+pub(super) const WAIT_LIST: &str = include_str!("wait_list.sql");
+pub(super) const ADMIT: &str = "UPDATE stanchion_jobs_jobs SET state = 'waiting', run_at_us = ?2, concurrency_since_us = ?2 WHERE id = ?1";
 pub(super) const KEY: &str = "SELECT queue, concurrency_key FROM stanchion_jobs_jobs WHERE id = ?1 AND concurrency_key IS NOT NULL";
 const REQUEST: &str =
     "INSERT INTO stanchion_jobs_admission_requests (queue, key, due_at_us) VALUES (?1, ?2, ?3)";
@@ -61,11 +58,11 @@ fn front(
     queue: &str,
     key: &str,
 ) -> Result<Front, StoreError> {
-    let mut slots = connection.prepare_cached(SLOTS.sqlite(&[]).sql)?;
+    let mut slots = connection.prepare_cached(SLOTS)?;
     let limits = slots.query_map((queue, key), |row| row.get(0))?;
     let mut limits: Vec<u16> = limits.collect::<Result<_, _>>()?;
     let mut front = Front::default();
-    let mut wait_list = connection.prepare_cached(WAIT_LIST.sqlite(&[]).sql)?;
+    let mut wait_list = connection.prepare_cached(WAIT_LIST)?;
     let mut wait_list = wait_list.query((queue, key, now.as_micros()))?;
     while limits
         .first()

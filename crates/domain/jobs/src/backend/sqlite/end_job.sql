@@ -8,8 +8,7 @@ INSERT INTO stanchion_jobs_history (
 )
 SELECT id, queue, kind, priority, :state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, attempt, failures + :is_failure, lost_leases + :is_lost, alone, percent, progress, traceparent,
-    unique_key, unique_scope, worker, created_at_us,
-    iif(run_at_us = {never}, concurrency_since_us, run_at_us), started_at_us, :now, :reason, :message,
+    unique_key, unique_scope, worker, created_at_us, run_at_us, started_at_us, :now, :reason, :message,
     CASE WHEN :attempt IS NULL THEN attempts ELSE json_insert(
         CASE WHEN json_array_length(attempts) < 50 THEN attempts ELSE json_remove(attempts, '$[0]') END,
         '$[#]', json(:attempt)

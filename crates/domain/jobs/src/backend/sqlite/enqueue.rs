@@ -1,13 +1,12 @@
 use rusqlite::{Connection, OptionalExtension as _};
 use stanchion_kernel::{Timestamp, Uuid};
-use stanchion_store::{Statement, StoreError};
+use stanchion_store::StoreError;
 
 use super::admission::admit;
-use crate::backend::never::with_never;
 use crate::backend::{jitter, micros};
 use crate::model::{Concurrency, Enqueued, JobId, NewJob, RunAt, Traceparent};
 
-static INSERT: Statement = with_never("jobs_insert", include_str!("insert.sql"));
+const INSERT: &str = include_str!("insert.sql");
 pub(super) const KEY_OWNER: &str = "SELECT job FROM stanchion_jobs_uniques WHERE key = ?1";
 const TAKE_KEY: &str = "INSERT INTO stanchion_jobs_uniques (key, job) VALUES (?1, ?2)";
 
@@ -34,7 +33,7 @@ fn insert(connection: &Connection, now: Timestamp, job: &NewJob) -> Result<Enque
     let policy = &job.policy;
     let priority = job.priority.level();
     connection
-        .prepare_cached(INSERT.sqlite(&[]).sql)?
+        .prepare_cached(INSERT)?
         .execute(rusqlite::params![
             job.id.0.as_bytes(),
             job.queue.as_str(),

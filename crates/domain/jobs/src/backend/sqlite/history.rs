@@ -1,12 +1,11 @@
 use rusqlite::{Connection, OptionalExtension as _, params};
 use stanchion_kernel::Timestamp;
-use stanchion_store::{Statement, StoreError};
+use stanchion_store::StoreError;
 
 use super::admission::admit_key_of;
 use super::claim::FREE_KEY;
 use super::settle::{free_key, unique};
 use crate::backend::ending::kept_scope;
-use crate::backend::never::with_never;
 use crate::backend::page::sorted;
 use crate::backend::requeue::{DeadLetter, RequeuedLetter, plan};
 use crate::backend::row;
@@ -22,8 +21,7 @@ pub(super) const OLD_COMPLETED: &str = "SELECT id, unique_key FROM stanchion_job
     WHERE state = 'completed' AND finished_at_us < ?1 LIMIT ?2";
 pub(super) const OLD_UNSUCCESSFUL: &str = "SELECT id, unique_key FROM stanchion_jobs_history
     WHERE state = ?3 AND state <> 'completed' AND finished_at_us < ?1 LIMIT ?2";
-pub(super) static REQUEUE_DEAD: Statement =
-    with_never("jobs_requeue_dead", include_str!("requeue_dead.sql"));
+pub(super) const REQUEUE_DEAD: &str = include_str!("requeue_dead.sql");
 pub(super) const RESET_CRASHES: &str = include_str!("reset_crashes.sql");
 pub(super) const RETAKE_KEY: &str = "INSERT INTO stanchion_jobs_uniques (key, job)
     SELECT unique_key, id FROM stanchion_jobs_history WHERE id = ?1 AND unique_key IS NOT NULL AND unique_scope < ?2";
@@ -120,7 +118,7 @@ fn requeue_letter(
     let id = job.id.0.as_bytes();
     let args = job.args.as_str();
     let input = job.input.0;
-    let mut requeue = connection.prepare_cached(REQUEUE_DEAD.sqlite(&[]).sql)?;
+    let mut requeue = connection.prepare_cached(REQUEUE_DEAD)?;
     requeue.execute((id, args, input, now.as_micros()))?;
     connection
         .prepare_cached(RESET_CRASHES)?

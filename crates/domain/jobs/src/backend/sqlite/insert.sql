@@ -2,9 +2,9 @@
 INSERT INTO stanchion_jobs_jobs (
     id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, traceparent, unique_key, unique_scope, created_at_us, run_at_us, published_at_us, producer,
-    concurrency_key, concurrency_max, concurrency_since_us
+    concurrency_key, concurrency_max
 )
 VALUES (
-    ?1, ?2, ?3, ?4, 'waiting', ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, iif(?20 IS NULL, ?17, {never}), ?18, ?19,
-    ?20, ?21, iif(?20 IS NULL, NULL, ?17)
+    ?1, ?2, ?3, ?4, iif(?20 IS NULL, 'waiting', 'blocked'), ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17, ?18, ?19,
+    ?20, ?21
 )

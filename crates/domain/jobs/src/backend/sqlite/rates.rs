@@ -8,7 +8,7 @@ use crate::backend::bucket::Bucket;
 use crate::backend::{MAX_RATES, micros, row};
 use crate::model::{QueueName, Rate};
 
-const PUT: &str = include_str!("put_rate.sql");
+pub(super) const PUT: &str = include_str!("put_rate.sql");
 const DELETE: &str = "DELETE FROM stanchion_jobs_rates WHERE queue = ?1";
 const LIST: &str =
     "SELECT queue, tokens, period_us, burst FROM stanchion_jobs_rates ORDER BY queue";

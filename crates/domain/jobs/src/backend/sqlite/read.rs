@@ -4,7 +4,6 @@ use stanchion_store::{Rendered, Statement, StoreError};
 
 use super::claim::columns;
 use crate::backend::depth::{Count, merge};
-use crate::backend::never::with_never;
 use crate::backend::page::{Search, paged, sorted};
 use crate::backend::row::{self, Columns};
 use crate::backend::{
@@ -15,7 +14,7 @@ use crate::model::{ConcurrencyKey, Fence, JobId, JobRow, Kind, QueueName, Reason
 use crate::states::State;
 
 pub(super) static UNFINISHED: Statement =
-    with_never("jobs_unfinished", include_str!("unfinished.sql"));
+    Statement::new("jobs_unfinished", include_str!("unfinished.sql"));
 pub(super) static ENDED: Statement = Statement::new("jobs_ended", include_str!("ended.sql"));
 pub(super) const UNFINISHED_BY_ID: &str =
     "SELECT id, queue, kind, state, input, failures, concurrency_key, NULL
@@ -30,7 +29,7 @@ pub(super) const DEAD_AFTER: &str =
     "SELECT id, queue, kind, state, input, failures, concurrency_key, reason
     FROM stanchion_jobs_history WHERE state = 'dead' AND state <> 'completed' AND id > ?1
     ORDER BY id LIMIT ?2";
-pub(super) static DEPTH: Statement = with_never("jobs_depth", include_str!("depth.sql"));
+pub(super) const DEPTH: &str = include_str!("depth.sql");
 pub(super) const RECENT: &str = include_str!("recent.sql");
 pub(super) const THROUGHPUT: &str = include_str!("throughput.sql");
 pub(super) const RUNNING: &str = include_str!("running.sql");
@@ -140,7 +139,7 @@ pub(super) fn depth(
     now: Timestamp,
     count_to: u32,
 ) -> Result<Vec<QueueDepth>, StoreError> {
-    let mut depth = connection.prepare_cached(DEPTH.sqlite(&[]).sql)?;
+    let mut depth = connection.prepare_cached(DEPTH)?;
     let mut rows = depth.query(named_params! {
         ":now": now.as_micros(),
         ":count_to": count_to,

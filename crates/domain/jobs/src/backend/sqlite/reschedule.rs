@@ -2,18 +2,16 @@
 
 use rusqlite::Connection;
 use stanchion_kernel::Timestamp;
-use stanchion_store::{Statement, StoreError};
+use stanchion_store::StoreError;
 
 use super::admission::admit_key_of;
 use crate::backend::job_store::MAX_LEAD;
-use crate::backend::never::with_never;
 use crate::error::corrupt;
 use crate::model::{JobId, Kind, Priority, QueueName};
 
 pub(super) const REWIND_LEASES: &str = include_str!("rewind_leases.sql");
-pub(super) static REWIND_WAITING: Statement =
-    with_never("jobs_rewind_waiting", include_str!("rewind_waiting.sql"));
-pub(super) static RUN_NOW: Statement = with_never("jobs_run_now", include_str!("run_now.sql"));
+pub(super) const REWIND_WAITING: &str = include_str!("rewind_waiting.sql");
+pub(super) const RUN_NOW: &str = include_str!("run_now.sql");
 pub(super) const PARKED_KINDS: &str =
     "SELECT DISTINCT kind FROM stanchion_jobs_jobs WHERE state = 'parked' AND queue = ?1 LIMIT ?2";
 
@@ -27,7 +25,7 @@ pub(super) fn rewind(
     let now = now.as_micros();
     let mut leases = connection.prepare_cached(REWIND_LEASES)?;
     let mut rewound = leases.execute((ahead, limit, now))?;
-    let mut waiting = connection.prepare_cached(REWIND_WAITING.sqlite(&[]).sql)?;
+    let mut waiting = connection.prepare_cached(REWIND_WAITING)?;
     for (queue, priority) in queues {
         rewound += waiting.execute((ahead, limit, now, queue.as_str(), priority.level()))?;
     }
@@ -39,7 +37,7 @@ pub(super) fn run_now(
     now: Timestamp,
     id: JobId,
 ) -> Result<bool, StoreError> {
-    let mut run_now = connection.prepare_cached(RUN_NOW.sqlite(&[]).sql)?;
+    let mut run_now = connection.prepare_cached(RUN_NOW)?;
     let is_due = run_now.execute((id.0.as_bytes(), now.as_micros()))? > 0;
     admit_key_of(connection, now, id)?;
     Ok(is_due)

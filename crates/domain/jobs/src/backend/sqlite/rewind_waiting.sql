@@ -4,14 +4,14 @@ SET run_at_us = ?3
 WHERE id IN (
     SELECT id FROM (
         SELECT id FROM stanchion_jobs_jobs
-        WHERE state = 'waiting' AND alone = 0 AND queue = ?4 AND priority = ?5 AND run_at_us > ?1 AND run_at_us < {never}
+        WHERE state = 'waiting' AND alone = 0 AND queue = ?4 AND priority = ?5 AND run_at_us > ?1
         ORDER BY run_at_us
         LIMIT ?2
     )
     UNION ALL
     SELECT id FROM (
         SELECT id FROM stanchion_jobs_jobs
-        WHERE state = 'waiting' AND alone = 1 AND queue = ?4 AND priority = ?5 AND run_at_us > ?1 AND run_at_us < {never}
+        WHERE state = 'waiting' AND alone = 1 AND queue = ?4 AND priority = ?5 AND run_at_us > ?1
         ORDER BY run_at_us
         LIMIT ?2
     )

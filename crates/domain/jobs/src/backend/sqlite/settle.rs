@@ -3,13 +3,12 @@ use std::time::Duration;
 
 use rusqlite::{Connection, OptionalExtension as _, Row, named_params};
 use stanchion_kernel::Timestamp;
+use stanchion_store::StoreError;
 use stanchion_store::feed::{Change, Kind as ChangeKind, append_sqlite};
-use stanchion_store::{Statement, StoreError};
 
 use super::admission::{Key, admit};
 use super::claim::{FREE_KEY, columns, renew};
 use crate::backend::ending::{Ending, POSTPONE, by_fence, is_rejection, kept_scope, verdicts};
-use crate::backend::never::with_never;
 use crate::backend::page::sorted;
 use crate::backend::row::{self, state};
 use crate::backend::{
@@ -22,7 +21,7 @@ use crate::states::{Event, State};
 pub(super) const VALID: &str =
     "SELECT input, alone, cancel_requested, unique_key, unique_scope, started_at_us IS NOT NULL,
     queue, concurrency_key FROM stanchion_jobs_jobs WHERE id = ?1 AND attempt = ?2 AND lease = ?3";
-pub(super) static END_JOB: Statement = with_never("jobs_end_job", include_str!("end_job.sql"));
+pub(super) const END_JOB: &str = include_str!("end_job.sql");
 pub(super) const DELETE_JOB: &str = "DELETE FROM stanchion_jobs_jobs WHERE id = ?1";
 pub(super) const REQUEUE: &str = include_str!("requeue.sql");
 pub(super) const ATTEMPT: &str =
@@ -172,19 +171,17 @@ fn end(
         Some(reason) => Some(attempt(connection, now, ending, reason)?),
         None => None,
     };
-    connection
-        .prepare_cached(END_JOB.sqlite(&[]).sql)?
-        .execute(named_params! {
-            ":id": id,
-            ":state": ending.state.as_str(),
-            ":is_failure": ending.is_failure,
-            ":is_lost": ending.is_lost,
-            ":now": now.as_micros(),
-            ":reason": reason.map(Reason::as_str),
-            ":message": ending.message,
-            ":attempt": attempt,
-            ":result": ending.result,
-        })?;
+    connection.prepare_cached(END_JOB)?.execute(named_params! {
+        ":id": id,
+        ":state": ending.state.as_str(),
+        ":is_failure": ending.is_failure,
+        ":is_lost": ending.is_lost,
+        ":now": now.as_micros(),
+        ":reason": reason.map(Reason::as_str),
+        ":message": ending.message,
+        ":attempt": attempt,
+        ":result": ending.result,
+    })?;
     connection.prepare_cached(DELETE_JOB)?.execute([id])?;
     if ending.state == State::Dead {
         let dead_letter = Change {
@@ -354,19 +351,17 @@ pub fn cancel(connection: &Connection, now: Timestamp, id: JobId) -> Result<Canc
             .execute([bytes])?;
         return Ok(Cancelled::Requested);
     };
-    connection
-        .prepare_cached(END_JOB.sqlite(&[]).sql)?
-        .execute(named_params! {
-            ":id": bytes,
-            ":state": state.as_str(),
-            ":is_failure": false,
-            ":is_lost": false,
-            ":now": now.as_micros(),
-            ":reason": Reason::Cancelled.as_str(),
-            ":message": None::<&str>,
-            ":attempt": None::<&str>,
-            ":result": None::<&str>,
-        })?;
+    connection.prepare_cached(END_JOB)?.execute(named_params! {
+        ":id": bytes,
+        ":state": state.as_str(),
+        ":is_failure": false,
+        ":is_lost": false,
+        ":now": now.as_micros(),
+        ":reason": Reason::Cancelled.as_str(),
+        ":message": None::<&str>,
+        ":attempt": None::<&str>,
+        ":result": None::<&str>,
+    })?;
     connection.prepare_cached(DELETE_JOB)?.execute([bytes])?;
     free_key(connection, id, unique, kept_scope(state))?;
     if let Some((queue, key)) = key {

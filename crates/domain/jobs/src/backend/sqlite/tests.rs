@@ -39,8 +39,8 @@ INSERT INTO stanchion_jobs_uniques SELECT randomblob(32), randomblob(16) FROM nu
 /// Statements that must use an index, with and without statistics.
 fn statements() -> Vec<&'static str> {
     let mut statements = vec![
-        admission::SLOTS.sqlite(&[]).sql,
-        admission::WAIT_LIST.sqlite(&[]).sql,
+        admission::SLOTS,
+        admission::WAIT_LIST,
         admission::ADMIT,
         admission::KEY,
         admission::DELETE_REQUESTS,
@@ -62,9 +62,9 @@ fn statements() -> Vec<&'static str> {
         claim::HOLD,
         claim::FREE_KEY,
         reschedule::REWIND_LEASES,
-        reschedule::RUN_NOW.sqlite(&[]).sql,
+        reschedule::RUN_NOW,
         settle::VALID,
-        settle::END_JOB.sqlite(&[]).sql,
+        settle::END_JOB,
         settle::DELETE_JOB,
         settle::REQUEUE,
         settle::ATTEMPT,
@@ -80,7 +80,7 @@ fn statements() -> Vec<&'static str> {
         RESET_CRASHES,
         PRUNE_SUSPECTED,
         RETAKE_KEY,
-        REQUEUE_DEAD.sqlite(&[]).sql,
+        REQUEUE_DEAD,
         OLD_COMPLETED,
         OLD_UNSUCCESSFUL,
         UNFINISHED_BY_ID,
@@ -143,8 +143,8 @@ async fn due_jobs_are_found_in_the_order_of_their_index() {
         ),
         (reschedule::PARKED_KINDS, "stanchion_jobs_jobs_parked"),
         (
-            reschedule::REWIND_WAITING.sqlite(&[]).sql,
-            "stanchion_jobs_jobs_ready (queue=? AND priority=? AND run_at_us>? AND run_at_us<?)",
+            reschedule::REWIND_WAITING,
+            "stanchion_jobs_jobs_ready (queue=? AND priority=? AND run_at_us>?)",
         ),
         (super::SCHEDULES, "stanchion_jobs_schedules_stored"),
         (super::PUT_SCHEDULE, "stanchion_jobs_schedules_stored"),
@@ -157,7 +157,7 @@ async fn due_jobs_are_found_in_the_order_of_their_index() {
             "{sql}\n{plan}"
         );
     }
-    for sql in [DEPTH.sqlite(&[]).sql, THROUGHPUT, HOLDERS] {
+    for sql in [DEPTH, THROUGHPUT, HOLDERS] {
         let plan = file.plan(sql);
         for table in ["stanchion_jobs_jobs", "stanchion_jobs_history"] {
             for line in plan.lines().filter(|line| line.contains(table)) {
@@ -165,4 +165,17 @@ async fn due_jobs_are_found_in_the_order_of_their_index() {
             }
         }
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn saving_a_rate_reads_no_other_rates() {
+    let file = SqliteFile::temporary();
+    migrated(&file.url()).await;
+    let connection = file.connect();
+    let mut put = connection.prepare(rates::PUT).unwrap();
+    for n in (0..10).chain(0..10) {
+        let stored = put.execute((format!("q{n}"), 1, 1, 1, 1, 10, 0));
+        assert_eq!(stored.unwrap(), 1);
+    }
+    assert_eq!(put.get_status(rusqlite::StatementStatus::FullscanStep), 0);
 }

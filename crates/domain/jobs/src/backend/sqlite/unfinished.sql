@@ -1,17 +1,17 @@
 SELECT id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, attempt, failures, lost_leases, alone, cancel_requested, percent, progress, traceparent,
-    worker, created_at_us, iif(run_at_us = {never}, concurrency_since_us, run_at_us), started_at_us,
+    worker, created_at_us, run_at_us, started_at_us,
     leased_until_us, NULL, NULL, NULL, attempts, producer, NULL, concurrency_key, concurrency_max, blocked, iif(blocked, (
         SELECT holder.id FROM stanchion_jobs_jobs AS holder INDEXED BY stanchion_jobs_jobs_places
-        WHERE holder.queue = j.queue AND holder.concurrency_key = j.concurrency_key AND holder.run_at_us <> {never}
+        WHERE holder.queue = j.queue AND holder.concurrency_key = j.concurrency_key AND holder.state <> 'blocked'
         ORDER BY holder.concurrency_since_us, holder.id
         LIMIT 1
     ), NULL)
-FROM (SELECT *, (run_at_us = {never} AND concurrency_since_us <= :now) AS blocked FROM stanchion_jobs_jobs) AS j
+FROM (SELECT *, (state = 'blocked' AND run_at_us <= :now) AS blocked FROM stanchion_jobs_jobs) AS j
 WHERE true
     AND id = :id --? id
     AND id < :before --? before
-    AND state = :state --? state
+    AND (state = :state OR (state = 'blocked' AND :state = 'waiting')) --? state
     AND queue = :queue --? queue
     AND instr(:within, ' ' || queue || ' ') > 0 --? within
     AND kind = :kind --? kind

@@ -1,6 +1,6 @@
 -- The jobs that wait for a slot of a key, in their order. A job without a delay is due even if the
 -- clock has been set back.
-SELECT id, concurrency_max, concurrency_since_us, concurrency_since_us <= max(?3, created_at_us)
+SELECT id, concurrency_max, run_at_us, run_at_us <= max(?3, created_at_us)
 FROM stanchion_jobs_jobs INDEXED BY stanchion_jobs_jobs_lines
-WHERE queue = ?1 AND concurrency_key = ?2 AND run_at_us = {never}
-ORDER BY concurrency_since_us, id
+WHERE queue = ?1 AND concurrency_key = ?2 AND state = 'blocked'
+ORDER BY run_at_us, id

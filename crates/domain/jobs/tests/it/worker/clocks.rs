@@ -71,7 +71,7 @@ async fn jobs_continue_after_the_clock_was_ahead_on_postgres() {
     let ids = fill(&subject).await;
     let ahead = r#"
         UPDATE stanchion_jobs.jobs
-        SET created_at = created_at + lead, run_at = least(run_at + lead, '3000-01-01Z'), started_at = started_at + lead,
+        SET created_at = created_at + lead, run_at = run_at + lead, started_at = started_at + lead,
             concurrency_since = concurrency_since + lead,
             leased_until = leased_until + lead, renewed_at = renewed_at + lead,
             attempts = jsonb_set(attempts, '{0,ended_at}', '"2999-01-01T00:00:00Z"')

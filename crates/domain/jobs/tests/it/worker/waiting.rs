@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use stanchion_jobs::conformance::Subject;
 use stanchion_jobs::remote::{AttemptEnd, ClaimRequest, RemoteConfig, RemoteWorkers};
-use stanchion_jobs::{Claimed, Concurrency, JobId, JobsError, RunAt, WorkerConfig};
+use stanchion_jobs::{Claimed, Concurrency, JobId, JobsError, Rate, RunAt, WorkerConfig};
 use stanchion_kernel::Clock;
 use stanchion_testkit::{eventually, on_both_databases, within};
 use tokio::task::JoinSet;
@@ -82,6 +82,9 @@ impl Waiting {
 
 /// Enqueues and runs jobs of the queue `main` in each of the ways that wake workers.
 async fn run_jobs(subject: &Subject) {
+    let rate = Rate::new(1, Duration::from_secs(1), 1).unwrap();
+    assert!(subject.backend.put_rate(queue("main"), rate).await.unwrap());
+    assert!(subject.backend.delete_rate(queue("main")).await.unwrap());
     let config = RemoteConfig::default();
     let remote = server(subject.backend.clone(), config, Clock::system());
     let claim = async || remote.claim(request("busy", 1, LONG)).await.unwrap()[0].fence;

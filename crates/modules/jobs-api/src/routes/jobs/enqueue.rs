@@ -91,7 +91,7 @@ async fn enqueue_once(
     {
         return idempotency::respond(KeyedResponse::First(response));
     }
-    idempotency::once(&api.host, key, async |tx| {
+    idempotency::once_for_all_callers(&api.host, key, async |tx| {
         respond(&enqueue(api, tx, vec![job]).await?)
     })
     .await
@@ -109,7 +109,10 @@ async fn enqueue_unless_retry(
     let (parts, body) = respond(&[Enqueued::New(job.id)])?.into_parts();
     let response = idempotency::stored(parts.status, &parts.headers, &collect(body).await?);
     let keep = Duration::from_secs(api.host.http.idempotency_retention_seconds);
-    let responses = vec![(key.clone(), response.clone())];
+    let responses = vec![
+        (key.clone(), response.clone()),
+        (key.shared(), StoredResponse::empty()),
+    ];
     let mut tx = api.host.store.begin().await?;
     let write = async move {
         // The second attempt waits for the whole lock timeout.

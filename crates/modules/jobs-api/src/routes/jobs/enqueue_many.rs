@@ -6,6 +6,7 @@ use axum::http::HeaderMap;
 use axum::response::{IntoResponse as _, Response};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
+use stanchion_store::Tx;
 use stanchion_web::auth::Caller;
 use stanchion_web::describe::IdempotencyKey;
 use stanchion_web::extract::Bulk;
@@ -89,7 +90,8 @@ pub(crate) async fn enqueue_jobs(
         problems.push(job.map(|job| valid.push(job)).err());
     }
     let needs_sweep = key.is_some() && valid.iter().any(|job| job.concurrency.is_some());
-    let response = idempotency::once(&api.host, key, async |tx| {
+    let has_effect = !valid.is_empty();
+    let write = async |tx: Option<&mut Tx>| {
         let mut enqueued = enqueue(&api, tx, valid).await?.into_iter();
         let result = |(index, problem): (usize, Option<Problem>)| match problem {
             None => enqueued.next().map(|job| ResultView::Enqueued(job.into())),
@@ -101,8 +103,13 @@ pub(crate) async fn enqueue_jobs(
         let results = problems.into_iter().enumerate().filter_map(result);
         let results = results.collect();
         Ok(Json(ResultsView { results }).into_response())
-    })
-    .await?;
+    };
+    // A caller who may enqueue none of the jobs must not block one who may.
+    let response = if has_effect {
+        idempotency::once_for_all_callers(&api.host, key, write).await?
+    } else {
+        idempotency::once(&api.host, key, write).await?
+    };
     if needs_sweep {
         sweep(&api).await;
     }
