@@ -70,7 +70,8 @@ pub trait StockStore: Send + Sync + fmt::Debug {
         Err(StoreError::Config("this call needs PostgreSQL".to_owned()))
     }
 
-    /// Locks these SKUs before the caller starts to track their stock.
+    /// Locks these SKUs and their products' previous ones, before the caller starts to track their
+    /// stock.
     ///
     /// It waits for writes that assume the SKUs are [uncounted](Plan::uncounted), and blocks new
     /// ones until the caller's transaction ends. The default does nothing, which suits a database

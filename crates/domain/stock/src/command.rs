@@ -4,6 +4,7 @@ use std::cell::LazyCell;
 use std::sync::Arc;
 use std::time::Duration;
 
+use serde_json::json;
 use stanchion_kernel::{Author, Timestamp, Uuid};
 use stanchion_store::idempotency::IdempotencyKey;
 
@@ -20,6 +21,9 @@ pub struct Command {
     pub action: Action,
     /// The caller's idempotency key.
     pub key: Option<IdempotencyKey>,
+    /// The [shared forms](IdempotencyKey::shared) of `key`, if a second effect would move units
+    /// again. They are stored after a success, so that another caller's retry is refused.
+    pub shared_keys: Vec<IdempotencyKey>,
     /// SKUs of the components of any bundles in the action, as far as the caller knows them. Their
     /// rows are locked too. If one is missing, the outcome is
     /// [`Outcome::Unexpanded`](crate::Outcome::Unexpanded), and the caller must try again with it.
@@ -201,6 +205,53 @@ fn is_other(code: &Option<String>) -> bool {
 }
 
 impl Action {
+    /// Whether the action requires a version of its row or its reservation.
+    fn has_precondition(&self) -> bool {
+        match self {
+            Self::Update { if_version, .. }
+            | Self::Adjust(Adjust { if_version, .. })
+            | Self::Transfer(Transfer { if_version, .. })
+            | Self::Configure(Configure { if_version, .. }) => if_version.is_some(),
+            Self::Reserve { .. }
+            | Self::Count { .. }
+            | Self::Read { .. }
+            | Self::SetComponents { .. }
+            | Self::Rename { .. } => false,
+        }
+    }
+
+    /// Returns the keys by which another caller's retry is recognized.
+    pub(crate) fn shared_keys(&self, key: &IdempotencyKey) -> Vec<IdempotencyKey> {
+        let report = self.is_report().then(|| key.shared());
+        let sale = self.sale().map(|sale| key.shared_by(&sale));
+        report.into_iter().chain(sale).collect()
+    }
+
+    /// Describes the cart that it sells, without its id: another caller who replays a whole sale
+    /// first gets a cart of its own.
+    fn sale(&self) -> Option<String> {
+        let Self::Update { seen, step, .. } = self else {
+            return None;
+        };
+        (step.confirms() && seen.confirmed_at.is_none()).then(|| {
+            let lines = seen.lines.iter().map(|line| (&line.sku, line.quantity));
+            json!([seen.reference, lines.collect::<Vec<_>>()]).to_string()
+        })
+    }
+
+    /// Whether it reports units that have moved, which a repetition would book a second time.
+    fn is_report(&self) -> bool {
+        matches!(
+            self,
+            Self::Adjust(_)
+                | Self::Transfer(_)
+                | Self::Update {
+                    step: Step::Fulfill { .. } | Step::Unfulfill { .. } | Step::Return { .. },
+                    ..
+                }
+        )
+    }
+
     /// The SKUs that the action names, possibly more than once.
     pub(crate) fn skus(&self) -> Vec<&str> {
         match self {
@@ -219,6 +270,8 @@ impl Action {
                 } else if step.confirms() && seen.confirmed_at.is_none() {
                     let bundles = seen.lines.iter().filter(|line| !line.components.is_empty());
                     skus.extend(bundles.map(|line| &*line.sku));
+                    let renames = seen.parts().filter_map(|part| part.rename.as_deref());
+                    skus.extend(renames.map(|rename| &*rename.present_sku));
                 }
                 skus
             }
@@ -251,6 +304,7 @@ impl Command {
         Self {
             action,
             key,
+            shared_keys: Vec::new(),
             components: Vec::new(),
             author: None,
         }
@@ -303,7 +357,7 @@ impl Batch {
         actions.any(|action| match action {
             Action::Reserve { .. }
             | Action::Update {
-                step: Step::Fulfill { .. } | Step::Unfulfill { .. },
+                step: Step::Fulfill { .. } | Step::Unfulfill { .. } | Step::StartCounting { .. },
                 ..
             } => true,
             Action::Update { seen, step, .. } => {
@@ -378,10 +432,13 @@ impl Batch {
     /// The idempotency keys to look up before deciding.
     ///
     /// A first attempt skips the keys that it will store whatever the outcome, because the unique
-    /// index detects a duplicate anyway.
+    /// index detects a duplicate anyway. A failed precondition is not stored, so without the
+    /// lookup, a retry would be refused because of the version that its own first request wrote.
     pub fn keys(&self) -> impl Iterator<Item = &IdempotencyKey> {
         let commands = self.commands.iter();
-        let commands = commands.filter(|command| self.is_retry || !command.stores_refusal());
-        commands.filter_map(|command| command.key.as_ref())
+        let commands = commands.filter(|command| {
+            self.is_retry || !command.stores_refusal() || command.action.has_precondition()
+        });
+        commands.flat_map(|command| command.key.iter().chain(&command.shared_keys))
     }
 }

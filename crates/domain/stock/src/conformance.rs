@@ -189,6 +189,7 @@ macro_rules! conformance_cases {
             keys::a_key_with_another_request_is_refused,
             keys::concurrent_calls_with_one_key_have_one_effect,
             keys::a_refusal_is_stored_with_its_key,
+            keys::a_failed_precondition_is_not_stored_with_its_key,
             keys::an_expired_key_can_be_used_again,
             ledger::every_change_bumps_the_version,
             ledger::no_adjustment_is_lost_between_two_servers,

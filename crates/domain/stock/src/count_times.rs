@@ -12,14 +12,11 @@ use stanchion_store::{StoreError, Tx};
 
 use crate::{Stock, StockRow};
 
-pub(crate) const READ: &str = "SELECT location, CASE WHEN counted_at = stopped_at THEN shelf_counted_at ELSE counted_at END AS counted_at
-    FROM stanchion_stock.last_counts WHERE sku = $1 AND epoch = $2";
-/// `counted_at` is the later one of the two times.
-const REPLACE: &str = "INSERT INTO stanchion_stock.last_counts AS c (sku, epoch, location, shelf_counted_at, counted_at)
-    VALUES ($1, $2, $3, timestamptz 'epoch' + $4, timestamptz 'epoch' + $4)
-    ON CONFLICT (sku, epoch, location) DO UPDATE
-    SET shelf_counted_at = excluded.counted_at,
-        counted_at = CASE WHEN c.stopped_at > excluded.counted_at THEN c.stopped_at ELSE excluded.counted_at END";
+pub(crate) const READ: &str =
+    "SELECT location, counted_at FROM stanchion_stock.last_counts WHERE sku = $1 AND epoch = $2";
+const REPLACE: &str = "INSERT INTO stanchion_stock.last_counts (sku, epoch, location, counted_at)
+    VALUES ($1, $2, $3, timestamptz 'epoch' + $4)
+    ON CONFLICT (sku, epoch, location) DO UPDATE SET counted_at = excluded.counted_at";
 
 /// The time of the last count, by location. The Unix epoch stands for a location that was never
 /// counted.
@@ -78,7 +75,7 @@ pub(crate) async fn read(rows: &[&StockRow], tx: &mut Tx) -> Result<Vec<CountTim
         .collect())
 }
 
-fn read_time(row: &Row<'_>) -> Result<(String, Timestamp), StoreError> {
+pub(crate) fn read_time(row: &Row<'_>) -> Result<(String, Timestamp), StoreError> {
     let time = row.optional_time("counted_at")?;
     Ok((row.get("location")?, time.unwrap_or_default()))
 }

@@ -12,6 +12,7 @@ mod hold;
 mod identity;
 mod levels;
 mod lot;
+mod named_lines;
 mod preorder;
 mod report;
 mod settings;
@@ -38,8 +39,10 @@ use hold::{Cart, SafetyStock};
 
 /// The change feed topic for adjustments, and for changes of a SKU's [`Level`].
 pub const TOPIC: &str = "stock";
-/// The change feed topic for expired carts. Release 0.3 treats every entry in it as an expiry, so
-/// it must carry nothing else.
+/// The change feed topic for a component whose [`Level`] stays the same, although that of its
+/// bundles may change. Five cans are in stock, for example, but a six-pack of them is sold out.
+pub const COMPONENT_TOPIC: &str = "component";
+/// The change feed topic for expired carts.
 pub const RESERVATION_TOPIC: &str = "reservation";
 /// The topic of the steps of orders on the change feed. The state of a change is `confirmed`,
 /// `fulfilled`, `canceled`, `returned` or `updated`.
@@ -106,6 +109,9 @@ pub struct Plan {
     pub uncounted: BTreeSet<String>,
     /// New times of the last count, by shelf. If the stored time is later, it is kept.
     pub counted: BTreeMap<Shelf, LastCount>,
+    /// The time at which units have shipped without stock, by SKU and epoch. If the stored time is
+    /// later, it is kept.
+    pub uncounted_shipments: BTreeMap<(String, i64), Timestamp>,
     /// Renames, in order. Each product's earlier SKUs must be pointed to its new one too.
     pub renamed: Vec<FormerSku>,
     /// New movements.
@@ -300,30 +306,47 @@ impl Decider {
         let Some(key) = &command.key else {
             return self.decide(&command.action);
         };
-        let scope = scope(key);
-        match self.known.get(&scope) {
+        match self.known.get(&scope(key)) {
             Some((fingerprint, first)) if *fingerprint == key.fingerprint => first.clone(),
             Some(_) => Outcome::Refused(Refusal::KeyReused),
             None => {
-                let outcome = self.decide(&command.action);
-                let is_refused = matches!(outcome, Outcome::Refused(_));
-                if matches!(
-                    outcome,
-                    Outcome::Stale
-                        | Outcome::Unexpanded(_)
-                        | Outcome::Refused(Refusal::Expired { .. } | Refusal::FutureTime)
-                ) || (is_refused && !command.stores_refusal())
-                {
-                    return outcome;
+                let outcome = self.decide_for_one_caller(command);
+                let is_stored = match &outcome {
+                    Outcome::Stale | Outcome::Unexpanded(_) => false,
+                    Outcome::Refused(refusal) => refusal.uses_key() && command.stores_refusal(),
+                    _ => true,
+                };
+                if is_stored {
+                    self.keep(key, outcome.clone());
                 }
-                self.known.insert(scope, (key.fingerprint, outcome.clone()));
-                self.plan.outcomes.push(Known {
-                    key: key.clone(),
-                    outcome: outcome.clone(),
-                });
                 outcome
             }
         }
+    }
+
+    /// Decides a command, unless another caller has applied it with the same key.
+    fn decide_for_one_caller(&mut self, command: &Command) -> Outcome {
+        let refusal = Outcome::Refused(Refusal::AlreadyApplied);
+        let is_known = |key| self.known.contains_key(&scope(key));
+        if command.shared_keys.iter().any(is_known) {
+            return refusal;
+        }
+        let outcome = self.decide(&command.action);
+        if matches!(outcome, Outcome::Changed(_) | Outcome::Updated(_)) {
+            for key in &command.shared_keys {
+                self.keep(key, refusal.clone());
+            }
+        }
+        outcome
+    }
+
+    fn keep(&mut self, key: &IdempotencyKey, outcome: Outcome) {
+        self.known
+            .insert(scope(key), (key.fingerprint, outcome.clone()));
+        self.plan.outcomes.push(Known {
+            key: key.clone(),
+            outcome,
+        });
     }
 
     fn decide(&mut self, action: &Action) -> Outcome {
@@ -493,6 +516,14 @@ impl Decider {
                 .is_some_and(|before| !before.has_details_of(&row));
             if entry.is_announced || level.unwrap_or(Level::SoldOut) != row.level() {
                 plan.changes.push(announcement(&row, before.is_none()));
+            } else if before
+                .is_some_and(|before| before.supply_of_bundles() != row.supply_of_bundles())
+            {
+                plan.changes.push(Change {
+                    topic: COMPONENT_TOPIC.into(),
+                    state: None,
+                    ..announcement(&row, false)
+                });
             }
             plan.rows.push((expected, row));
         }

@@ -26,7 +26,7 @@ pub(crate) const ADD: &str = "INSERT INTO stanchion_stock.former_skus (sku, epoc
 pub(crate) const REDIRECT: &str =
     "UPDATE stanchion_stock.former_skus SET present_sku = $1, present_epoch = $2
     WHERE present_sku = $3 AND present_epoch = $4";
-/// A variant still has a row here if release 0.3 has restored it.
+/// Replaces the note on a variant that has come back without a call of [`Stock::restore`].
 const NOTE_DELETED: &str = "INSERT INTO stanchion_stock.deleted_skus (variant_id, sku, epoch, last_version) VALUES ($1, $2, $3, $4)
     ON CONFLICT (variant_id) DO UPDATE SET sku = excluded.sku, epoch = excluded.epoch, last_version = excluded.last_version";
 /// Removes the note on a variant, and returns it as a previous name of the SKU $2.

@@ -7,8 +7,7 @@ use stanchion_store::query::{Query, Row};
 use stanchion_store::{Store, StoreError, Tx};
 
 pub(crate) const LATER: &str = "SELECT
-    (SELECT max(CASE WHEN counted_at = stopped_at THEN shelf_counted_at ELSE counted_at END)
-        FROM stanchion_stock.last_counts WHERE sku = $1 AND location {in texts $3}) AS counted_at,
+    (SELECT max(counted_at) FROM stanchion_stock.last_counts WHERE sku = $1 AND location {in texts $3}) AS counted_at,
     EXISTS (
         SELECT 1 FROM stanchion_stock.stock_movements
         WHERE sku = $1 AND version > $2 AND kind = 'counted' AND coalesce(location, 'default') {in texts $3}

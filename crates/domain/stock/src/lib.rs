@@ -28,6 +28,7 @@ mod stock;
 mod strategy;
 mod sweep;
 mod threshold;
+mod uncounted_shipments;
 
 pub use audit::{Breach, Finding};
 #[doc(hidden)]
@@ -35,16 +36,19 @@ pub use backend::postgres::pipeline;
 pub use builder::StockBuilder;
 pub use config::{StockConfig, UncountedSkus};
 pub use count_times::CountTimes;
-pub use decide::{ORDER_TOPIC, QUANTITY_TOPIC, RESERVATION_TOPIC, SHORTAGE_TOPIC, TOPIC};
+pub use decide::{
+    COMPONENT_TOPIC, ORDER_TOPIC, QUANTITY_TOPIC, RESERVATION_TOPIC, SHORTAGE_TOPIC, TOPIC,
+};
 pub use error::{Invalid, StockError};
 pub use former_skus::DeletedVariant;
 pub use later::{LaterMovements, LedgerTail};
 pub use locations::{LocationEdit, Locations, MAX_LOCATION_NAME};
 pub use model::{
-    Allocation, BACKORDER, DEFAULT_LOCATION, FormerSku, HeldLine, LedgerEntry, Level, Line,
-    LineTotals, Lines, LinesError, Location, MAX_BUNDLES, MAX_CART_SKUS, MAX_COMPONENTS, MAX_LINES,
-    MAX_LOCATION_CODE, MAX_LOCATIONS, MAX_ON_HAND, MAX_QUANTITY, MAX_SKU, Movement, MovementKind,
-    Outcome, Refusal, Reservation, Short, State, StockRow, Units,
+    Allocation, AmbiguousLine, BACKORDER, DEFAULT_LOCATION, FormerSku, HeldLine, LedgerEntry,
+    Level, Line, LineTotals, Lines, LinesError, Location, MAX_BUNDLES, MAX_CART_SKUS,
+    MAX_COMPONENTS, MAX_LINES, MAX_LOCATION_CODE, MAX_LOCATIONS, MAX_ON_HAND, MAX_QUANTITY,
+    MAX_SKU, Movement, MovementKind, OrderLine, Outcome, Refusal, Reservation, Short, State,
+    StockRow, Units,
 };
 pub use request::{
     Adjust, Amend, Configure, Confirm, Count, Expire, Fulfill, MAX_COUNT_AGE, MAX_REASON,

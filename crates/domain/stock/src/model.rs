@@ -16,11 +16,11 @@ pub use held_line::{Allocation, HeldLine};
 pub(crate) use lines::is_sku;
 pub use lines::{
     Line, Lines, LinesError, MAX_BUNDLES, MAX_CART_SKUS, MAX_COMPONENTS, MAX_LINES, MAX_QUANTITY,
-    MAX_SKU,
+    MAX_SKU, OrderLine,
 };
 pub use location::{BACKORDER, DEFAULT_LOCATION, Location, MAX_LOCATION_CODE, MAX_LOCATIONS};
 pub use movement::{LedgerEntry, Movement, MovementKind};
-pub use outcome::{Outcome, Refusal, Short};
+pub use outcome::{AmbiguousLine, Outcome, Refusal, Short};
 pub use reservation::{Reservation, State};
 pub use row::{Level, MAX_ON_HAND, StockRow, Units};
 pub use totals::LineTotals;

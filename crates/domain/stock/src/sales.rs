@@ -5,8 +5,7 @@
 //! variant, for a bundle, or for a return that was not restocked. A sale writes nothing for them.
 //! Instead, each order remembers what it has added to the totals, and as of which version. An index
 //! lists the orders whose version has risen since, and [`SalesTotals::update`] adds the difference.
-//! So the orders from before the first run count too, and so do those of a release that knows
-//! nothing of the totals.
+//! So the orders from before the first run count too.
 
 mod calendar;
 mod on_sale;

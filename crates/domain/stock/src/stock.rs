@@ -47,6 +47,8 @@ pub const MIGRATIONS: Migrations = migrations! {
         "0007_deleted_skus",
         "0008_returns",
         "0009_ordered_lines",
+        "0010_backfill",
+        "0011_availability",
     ],
 };
 
@@ -147,7 +149,10 @@ impl Stock {
 
     /// Creates a command of this stock's author.
     fn command(&self, action: Action, key: Option<IdempotencyKey>) -> Command {
+        // Our own keys have no caller.
+        let of_caller = key.as_ref().filter(|key| !key.caller.is_empty());
         Command {
+            shared_keys: of_caller.map_or_else(Vec::new, |key| action.shared_keys(key)),
             author: self.author.clone(),
             ..Command::new(action, key)
         }
@@ -250,8 +255,8 @@ impl Stock {
     ///
     /// # Errors
     /// [`StockError::Refused`] with [`Refusal::VersionConflict`], [`Refusal::OutOfBounds`],
-    /// [`Refusal::UnknownLocations`], [`Refusal::IsBundle`], [`Refusal::FutureTime`] or
-    /// [`Refusal::KeyReused`]; otherwise as for [`Stock::reserve`].
+    /// [`Refusal::UnknownLocations`], [`Refusal::IsBundle`], [`Refusal::FutureTime`],
+    /// [`Refusal::AlreadyApplied`] or [`Refusal::KeyReused`]; otherwise as for [`Stock::reserve`].
     pub async fn adjust(
         &self,
         mut adjust: Adjust,

@@ -16,33 +16,35 @@ problem_sets! {
         ProblemKind::INVALID_JSON, ShopProblem::INSUFFICIENT_STOCK, ShopProblem::STOCK_CONTENDED, ProblemKind::PAYLOAD_TOO_LARGE,
         ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::NOT_FOUND,
         ShopProblem::RESERVATION_SETTLED, ProblemKind::PRECONDITION_FAILED, ShopProblem::MORE_THAN_RESERVED, ShopProblem::ALREADY_SHIPPED,
-        ShopProblem::UNKNOWN_LOCATION, ShopProblem::UNSELLABLE_LOCATION,
+        ShopProblem::UNKNOWN_LOCATION, ShopProblem::UNSELLABLE_LOCATION, ShopProblem::AMBIGUOUS_SKU,
     ];
     /// Problems of confirming a reservation.
     ConfirmProblems = [
         ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::RESERVATION_SETTLED, ProblemKind::PAYLOAD_TOO_LARGE,
         ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ShopProblem::MORE_THAN_RESERVED,
         ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::PRECONDITION_FAILED, ShopProblem::INSUFFICIENT_STOCK, ShopProblem::STOCK_CONTENDED,
+        ProblemKind::ALREADY_APPLIED,
     ];
     /// Problems of fulfilling a reservation.
     FulfillProblems = [
         ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ShopProblem::RESERVATION_SETTLED, ProblemKind::PAYLOAD_TOO_LARGE,
         ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ShopProblem::MORE_THAN_RESERVED,
         ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::PRECONDITION_FAILED, ShopProblem::INSUFFICIENT_STOCK, ShopProblem::STOCK_CONTENDED,
-        ShopProblem::UNKNOWN_LOCATION, ShopProblem::UNSELLABLE_LOCATION,
+        ShopProblem::UNKNOWN_LOCATION, ShopProblem::UNSELLABLE_LOCATION, ShopProblem::AMBIGUOUS_SKU, ProblemKind::ALREADY_APPLIED,
     ];
     /// Problems of recording a return.
     ReturnProblems = [
         ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
         ProblemKind::VALIDATION, ShopProblem::MORE_THAN_SHIPPED, ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::PRECONDITION_FAILED,
         ShopProblem::NOT_RESTOCKABLE, ShopProblem::STOCK_OUT_OF_BOUNDS, ShopProblem::STOCK_CONTENDED, ShopProblem::UNKNOWN_LOCATION,
+        ShopProblem::AMBIGUOUS_SKU, ProblemKind::ALREADY_APPLIED,
     ];
     /// Problems of taking back a shipment.
     UnfulfillProblems = [
         ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
         ProblemKind::VALIDATION, ShopProblem::MORE_THAN_SHIPPED, ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::PRECONDITION_FAILED,
         ShopProblem::NOT_RESTOCKABLE, ShopProblem::STOCK_OUT_OF_BOUNDS, ShopProblem::STOCK_CONTENDED, ShopProblem::UNKNOWN_LOCATION,
-        ShopProblem::UNSELLABLE_LOCATION, ShopProblem::RESERVATION_SETTLED,
+        ShopProblem::UNSELLABLE_LOCATION, ShopProblem::RESERVATION_SETTLED, ShopProblem::AMBIGUOUS_SKU, ProblemKind::ALREADY_APPLIED,
     ];
     /// Problems of giving up a cart.
     ExpireProblems = [
@@ -59,7 +61,7 @@ problem_sets! {
     StockProblems = [
         ProblemKind::INVALID_JSON, ShopProblem::STOCK_OUT_OF_BOUNDS, ShopProblem::STOCK_CONTENDED, ProblemKind::PRECONDITION_FAILED,
         ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED,
-        ShopProblem::UNKNOWN_SKU, ShopProblem::UNKNOWN_LOCATION, ShopProblem::BUNDLE_CONFLICT,
+        ShopProblem::UNKNOWN_SKU, ShopProblem::UNKNOWN_LOCATION, ShopProblem::BUNDLE_CONFLICT, ProblemKind::ALREADY_APPLIED,
     ];
     /// Problems of changing the settings of a stock level.
     StockSettingsProblems = [

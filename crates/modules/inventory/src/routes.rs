@@ -5,7 +5,6 @@ mod locations;
 mod replay;
 mod reports;
 mod reservations;
-mod response_shapes;
 mod stock;
 
 use std::sync::Arc;
@@ -35,8 +34,7 @@ fn of_locations() -> Vec<Route<Arc<Inventory>>> {
     vec![
         Route::new(routes!(locations::list_locations), Key(StockRead), Lists),
         Route::new(routes!(locations::get_location), Key(StockRead), Reads),
-        Route::new(routes!(locations::put_location), SELL, Writes)
-            .accepts_response(response_shapes::location()),
+        Route::new(routes!(locations::put_location), SELL, Writes),
         Route::new(routes!(locations::delete_location), SELL, Writes),
     ]
 }
@@ -129,8 +127,7 @@ fn of_stock_settings() -> Vec<Route<Arc<Inventory>>> {
             Key(StockRead),
             Reads,
         ),
-        Route::new(routes!(stock::settings::put_stock_settings), SELL, Writes)
-            .accepts_response(response_shapes::stock_settings()),
+        Route::new(routes!(stock::settings::put_stock_settings), SELL, Writes),
     ]
 }
 
@@ -146,7 +143,6 @@ fn of_reports() -> Vec<Route<Arc<Inventory>>> {
         Route::new(routes!(stock::get_stock_value_report), READ, Bulk).compressed(),
         Route::new(routes!(stock::get_reorder_report), READ, Bulk).compressed(),
         Route::new(routes!(settings::get_report_settings), READ, Reads),
-        Route::new(routes!(settings::put_report_settings), SELL, Writes)
-            .accepts_response(response_shapes::report_settings()),
+        Route::new(routes!(settings::put_report_settings), SELL, Writes),
     ]
 }

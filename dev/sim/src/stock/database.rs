@@ -248,6 +248,7 @@ impl Database {
         let row = self.row(&line.sku);
         let Some(row) = row.filter(|row| {
             row.available() - line.quantity > row.low_stock + row.safety_stock
+                && row.available() - line.quantity >= row.max_per_bundle + row.safety_stock
                 && row.elsewhere.is_empty()
         }) else {
             return Ok(None);

@@ -6,10 +6,11 @@ use tempfile::TempDir;
 
 use crate::{
     MIGRATIONS, count_times, former_skus, later, locations, reservation_movements, retention,
+    uncounted_shipments,
 };
 
 /// The statements that both databases share, each with the index that it has to use on PostgreSQL.
-pub(crate) const SHARED: [(&str, &str); 17] = [
+pub(crate) const SHARED: [(&str, &str); 21] = [
     (count_times::READ, "last_counts_pkey"),
     (former_skus::CURRENT, "former_skus_pkey"),
     (former_skus::PREVIOUS, "former_skus_by_present"),
@@ -27,6 +28,13 @@ pub(crate) const SHARED: [(&str, &str); 17] = [
     (retention::OUTCOMES, "requests_pkey"),
     (retention::RESERVATIONS, "reservations_pkey"),
     (retention::DELETE_RESERVATIONS, "reservations_pkey"),
+    (uncounted_shipments::SHIPMENTS, "uncounted_shipments_pkey"),
+    (
+        uncounted_shipments::NOTE_LOCATIONS,
+        "uncounted_shipments_pkey",
+    ),
+    (uncounted_shipments::COUNTS, "last_counts_pkey"),
+    (uncounted_shipments::ARRIVALS, "stock_movements_pkey"),
 ];
 
 /// Returns the number of rows in each table: enough for the planner to prefer an index.

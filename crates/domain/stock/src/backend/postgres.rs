@@ -335,8 +335,13 @@ impl StockStore for PostgresLedger {
         locks.add(require_read_committed());
         // A payment locks its rows before the switches, so the opposite order would deadlock.
         locks.add(read::lock_rows(skus, None));
-        locks.add(query(write::LOCK_SWITCHES).bind(skus).bind(true));
-        tx.postgres()?.send(locks).await?;
+        let previous = locks.add(query_scalar::<String>(read::PREVIOUS_SKUS).bind(skus));
+        let tx = tx.postgres()?;
+        // A payment that has not seen a rename yet holds the switch of the old SKU.
+        let mut switches = tx.send(locks).await?.all(previous)?;
+        switches.extend_from_slice(skus);
+        let lock = query(write::LOCK_SWITCHES).bind(&switches).bind(true);
+        lock.execute(tx).await?;
         Ok(())
     }
 

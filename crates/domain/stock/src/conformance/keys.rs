@@ -72,6 +72,34 @@ pub(super) async fn a_refusal_is_stored_with_its_key(subject: Subject) {
     subject.reserve(request("another order")).await;
 }
 
+pub(super) async fn a_failed_precondition_is_not_stored_with_its_key(subject: Subject) {
+    let seen = subject.receive("A", 10).await.version;
+    let receipt = |version, body| Adjust {
+        if_version: Some(version),
+        key: key("receipt", body),
+        ..adjust("A", 5)
+    };
+    let stale = refusal(subject.stock.adjust(receipt(seen - 1, 1), None).await);
+    assert!(matches!(stale, Refusal::VersionConflict { .. }));
+    let row = subject.adjust(receipt(seen, 2)).await;
+    let again = subject.other.adjust(receipt(seen, 2), None).await;
+    assert_eq!(again.expect("the first result"), row);
+
+    let cart = subject.hold(&[("A", 4)]).await;
+    let shipment = |version, body| Fulfill {
+        if_version: Some(version),
+        key: key("shipment", body),
+        ..parcel(&[("A", 1)])
+    };
+    let stale = subject.stock.fulfill(cart.id, shipment(0, 1), None).await;
+    assert!(matches!(refusal(stale), Refusal::ReservationChanged { .. }));
+    for stock in [&subject.stock, &subject.other] {
+        let shipped = stock.fulfill(cart.id, shipment(cart.version, 2), None);
+        shipped.await.expect("shipped");
+    }
+    assert_eq!(subject.counts("A").await, (14, 3));
+}
+
 pub(super) async fn an_expired_key_can_be_used_again(subject: Subject) {
     subject.receive("A", 10).await;
     let keep = Duration::from_micros(1);

@@ -1,6 +1,6 @@
 use super::corrections::unfulfill;
-use super::{Subject, paid, parcel};
-use crate::{Count, LineTotals, Reservation, ReservationFilter};
+use super::{Subject, amend, paid, parcel, refusal};
+use crate::{Amend, Count, LineTotals, Lines, OrderLine, Refusal, Reservation, ReservationFilter};
 
 /// The ordered, canceled, fulfilled and returned units of each line, as in `A 3/1/2/0`.
 fn totals(order: &Reservation) -> String {
@@ -64,7 +64,25 @@ pub(super) async fn totals_keep_the_skus_with_which_they_were_confirmed(subject:
         stored_totals(&subject).await,
         "A 4/0/0/0, B 3/0/0/0, C 1/0/0/0"
     );
-    subject.amend(id, &[("A", 1), ("B", 4)]).await;
+    let ambiguous = subject.stock.amend(id, amend(&[("A", 1), ("B", 4)]), None);
+    assert!(matches!(
+        refusal(ambiguous.await),
+        Refusal::AmbiguousSku { .. }
+    ));
+    let named = [("A", "B", 1), ("B", "A", 4)].map(|(sku, ordered_as, quantity)| OrderLine {
+        sku: sku.to_owned(),
+        ordered_as: Some(ordered_as.to_owned()),
+        quantity,
+    });
+    let reduction = Amend {
+        lines: Some(Lines::of_order(named.into()).expect("valid lines")),
+        ..Amend::default()
+    };
+    subject
+        .stock
+        .amend(id, reduction, None)
+        .await
+        .expect("amended");
     // A product takes the SKU of the removed line.
     subject.rename("C", None).await.expect("deleted");
     subject.rename("B", Some("C")).await.expect("renamed");

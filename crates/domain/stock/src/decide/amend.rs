@@ -1,12 +1,14 @@
 //! Changes of a cart or an order: its lifetime, its lines and its locations.
 
+use std::iter::zip;
 use std::time::Duration;
 
 use super::Decider;
 use super::allocate::Owner;
 use super::hold::SafetyStock;
-use super::update::{check_none_short, exceeding, short_line};
-use crate::model::{HeldLine, Lines, MovementKind, Outcome, Refusal, Reservation, State};
+use super::named_lines::kept_units;
+use super::update::{check_none_short, short_line};
+use crate::model::{Lines, MovementKind, Outcome, Refusal, Reservation, State};
 
 impl Decider {
     pub(super) fn extend(&self, cart: &mut Reservation, ttl: Duration, longest: Duration) {
@@ -45,19 +47,17 @@ impl Decider {
 
     /// Cancels unshipped units of an order.
     fn reduce(&mut self, order: &mut Reservation, wanted: &Lines) -> Result<(), Refusal> {
-        if let Some(lines) = exceeding(wanted, &order.lines, |line| line.quantity) {
-            return Err(Refusal::MoreThanReserved { lines });
-        }
-        let is_too_small = |line: &&HeldLine| wanted.quantity_of(&line.sku) < line.fulfilled;
-        let too_small = order.lines.iter().filter(is_too_small);
-        let skus: Vec<_> = too_small.map(|line| line.sku.clone()).collect();
+        let kept = kept_units(wanted, &order.lines)?;
+        let skus: Vec<_> = zip(&order.lines, &kept)
+            .filter(|(line, kept)| **kept < line.fulfilled)
+            .map(|(line, _)| line.sku.clone())
+            .collect();
         if !skus.is_empty() {
             return Err(Refusal::AlreadyShipped { skus });
         }
         let owner = Owner::of(order);
-        for line in &mut order.lines {
+        for (line, after) in zip(&mut order.lines, kept) {
             let before = line.quantity;
-            let after = wanted.quantity_of(&line.sku).min(before);
             for part in line.parts_mut() {
                 let mut surplus = part.quantity / before * (before - after);
                 part.quantity -= surplus;

@@ -6,7 +6,8 @@
 
 use super::allocate::{Owner, owned};
 use super::hold::SafetyStock;
-use super::update::{check_none_short, exceeding, short_line};
+use super::named_lines::kept_units;
+use super::update::{check_none_short, short_line};
 use super::{Decider, Entry};
 use crate::model::{
     BACKORDER, HeldLine, Line, Lines, MovementKind, Outcome, Refusal, Reservation, Short, State,
@@ -22,10 +23,8 @@ impl Decider {
         paid: Option<&Lines>,
         only_held: bool,
     ) -> Result<Option<Outcome>, Refusal> {
-        if let Some(lines) =
-            paid.and_then(|paid| exceeding(paid, &cart.lines, |line| line.quantity))
-        {
-            return Err(Refusal::MoreThanReserved { lines });
+        if let Some(paid) = paid {
+            kept_units(paid, &cart.lines)?;
         }
         let undecided = match (cart.state, paid) {
             (State::Expired, _) if only_held => {
@@ -39,6 +38,20 @@ impl Decider {
         if undecided.is_some() {
             return Ok(undecided);
         }
+        cart.state = State::Confirmed;
+        cart.confirmed_at = Some(self.now);
+        cart.confirmed_lines = paid.into_iter().flat_map(Lines::iter).cloned().collect();
+        cart.follow_noted_renames();
+        let mut confirmed = self.confirm_lines(cart);
+        if let Err(Refusal::Insufficient { lines }) = &mut confirmed {
+            use_skus_of_cart(lines, &cart.lines);
+        }
+        confirmed
+    }
+
+    /// Turns the holds of a paid cart into confirmed units. Returns an outcome only if the batch
+    /// lacks a row.
+    fn confirm_lines(&mut self, cart: &mut Reservation) -> Result<Option<Outcome>, Refusal> {
         if let Some(undecided) = self.start_counting_cart(cart)? {
             return Ok(Some(undecided));
         }
@@ -52,8 +65,16 @@ impl Decider {
         for line in &mut cart.lines {
             let quantity = line.quantity;
             let mut possible = Vec::new();
-            for part in line.parts_mut().iter_mut().filter(|part| part.counted) {
-                let units = self.confirm_part(owner, part, &locations, may_backorder);
+            for part in line.parts_mut() {
+                let units = if part.counted {
+                    self.confirm_part(owner, part, &locations, may_backorder)
+                } else if part.epoch == self.epoch(&part.sku) {
+                    part.quantity
+                } else {
+                    // Its product was deleted. The order would ship the units of the next product
+                    // with this SKU, without holding them.
+                    0
+                };
                 if units < part.quantity {
                     possible.push((units / (part.quantity / quantity), part.sku.clone()));
                 }
@@ -63,11 +84,7 @@ impl Decider {
                 scarcest.map(|(available, sku)| short_line(line, quantity, available, &sku)),
             );
         }
-        check_none_short(short)?;
-        cart.state = State::Confirmed;
-        cart.confirmed_at = Some(self.now);
-        cart.confirmed_lines = paid.into_iter().flat_map(Lines::iter).cloned().collect();
-        Ok(None)
+        check_none_short(short).map(|()| None)
     }
 
     /// Reserves the lines of an expired cart like new ones, unless their SKUs have been given up
@@ -152,5 +169,15 @@ impl Decider {
             }
         }
         possible
+    }
+}
+
+/// Gives short lines the SKUs from before their renames, which a refused cart keeps showing.
+fn use_skus_of_cart(short: &mut [Short], lines: &[HeldLine]) {
+    for short in short {
+        let is_meant = |line: &&HeldLine| line.sku == short.sku && line.quantity == short.requested;
+        if let Some(line) = lines.iter().find(is_meant) {
+            line.ordered_sku().clone_into(&mut short.sku);
+        }
     }
 }

@@ -11,11 +11,14 @@
 //! parcel in Berlin would put it on sale again. A wrong guess only hides one tent until Paris is
 //! counted.
 
+use std::iter::zip;
+
 use stanchion_kernel::Timestamp;
 
 use super::allocate::{Owner, owned};
 use super::levels::check_bounds;
-use super::update::{check_none_short, exceeding, short_line};
+use super::named_lines::{shipped_units, unshipped_units};
+use super::update::{check_none_short, short_line};
 use super::{Decider, Entry};
 use crate::model::{
     BACKORDER, DEFAULT_LOCATION, HeldLine, Lines, MovementKind, Refusal, Reservation, Units,
@@ -51,9 +54,10 @@ impl Decider {
         occurred_at: Option<Timestamp>,
     ) -> Result<(), Refusal> {
         let unshipped = |line: &HeldLine| line.quantity - line.fulfilled;
-        if let Some(lines) = named.and_then(|named| exceeding(named, &order.lines, unshipped)) {
-            return Err(Refusal::MoreThanReserved { lines });
-        }
+        let quantities = match named {
+            Some(named) => unshipped_units(named, &order.lines)?,
+            None => order.lines.iter().map(unshipped).collect(),
+        };
         let mut shipment = Shipment {
             owner: Owner::of(order),
             location,
@@ -67,9 +71,7 @@ impl Decider {
         let mut short = Vec::new();
         let mut unshelved = Vec::new();
         let mut has_shipped = false;
-        for line in &mut order.lines {
-            let wanted = named.map_or(i64::MAX, |named| named.quantity_of(&line.sku));
-            let wanted = wanted.min(unshipped(line));
+        for (line, wanted) in zip(&mut order.lines, quantities) {
             let quantity = line.quantity;
             let counted = line.parts().iter().filter(|part| part.counted);
             let possible = counted.map(|part| {
@@ -154,6 +156,12 @@ impl Decider {
                 -exempt,
             );
             self.record_uncounted_shipment(shipment.owner, part, location, exempt);
+        }
+        if exempt > 0 || (quantity > 0 && !part.counted) {
+            let shipped_at = shipment.occurred_at.map_or(self.now, |at| at.min(self.now));
+            let product = (part.sku.clone(), part.epoch);
+            let last = self.plan.uncounted_shipments.entry(product).or_default();
+            *last = shipped_at.max(*last);
         }
         let mut left = quantity - exempt;
         left -= self.ship_allocated(part, left, shipment, false);
@@ -271,17 +279,12 @@ impl Decider {
     ) -> Result<(), Refusal> {
         self.check_past(occurred_at)?;
         self.check_locations(location.as_slice())?;
-        if let Some(lines) = exceeding(returned, &order.lines, HeldLine::returnable) {
-            return Err(Refusal::MoreThanShipped { lines });
-        }
-        for wanted in returned.iter() {
-            let Some(line) = order.lines.iter_mut().find(|line| line.sku == wanted.sku) else {
-                continue;
-            };
+        let quantities = shipped_units(returned, &order.lines)?;
+        for (line, wanted) in zip(&mut order.lines, quantities).filter(|(_, wanted)| *wanted > 0) {
             let quantity = line.quantity;
-            let total = line.returned + wanted.quantity;
+            let total = line.returned + wanted;
             for part in line.parts_mut() {
-                let units = part.quantity / quantity * wanted.quantity;
+                let units = part.quantity / quantity * wanted;
                 part.returned += units;
                 let Some(location) = location.filter(|_| part.counted) else {
                     continue;

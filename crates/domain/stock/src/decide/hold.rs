@@ -109,6 +109,9 @@ impl Decider {
     /// A line that does not grow keeps its record, so that it is never refused. Any other follows
     /// the current components and switches as a whole.
     fn expand(&self, old: &[HeldLine], wanted: &Lines) -> Result<Vec<HeldLine>, Refusal> {
+        if wanted.with_ordered_as().any(|(_, sku)| sku.is_some()) {
+            return Err(Refusal::NotAnOrder);
+        }
         let mut lines = Vec::with_capacity(wanted.iter().len());
         for wanted @ Line { sku, quantity } in wanted.iter() {
             let line = match kept(old, wanted) {
@@ -116,6 +119,7 @@ impl Decider {
                     let scaled = |part: &HeldLine| HeldLine {
                         sku: part.sku.clone(),
                         epoch: part.epoch,
+                        rename: part.rename.clone(),
                         quantity: part.quantity / old.quantity * quantity,
                         counted: part.counted,
                         ..HeldLine::default()
@@ -167,9 +171,17 @@ impl Decider {
         // Each part keeps its own units. Those that it no longer needs are spare, so that a
         // customer who replaces the kit with its tent keeps that tent.
         let mut spare: BTreeMap<String, Lot> = BTreeMap::new();
-        for line in old {
-            let mut successor = new.iter_mut().find(|new| new.sku == line.sku);
-            for part in line.parts() {
+        for (index, line) in old.iter().enumerate() {
+            // After a rename, a paid cart can have two lines with the same SKU.
+            let earlier = old[..index]
+                .iter()
+                .filter(|other| other.sku == line.sku)
+                .count();
+            let mut successor = new
+                .iter_mut()
+                .filter(|new| new.sku == line.sku)
+                .nth(earlier);
+            for part in line.parts().iter().filter(|part| part.counted) {
                 let mut lot = Lot::of(part);
                 let mut heirs = successor.iter_mut().flat_map(|line| line.parts_mut());
                 if let Some(heir) = heirs.find(|heir| heir.counted && heir.sku == part.sku) {

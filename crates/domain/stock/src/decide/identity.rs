@@ -131,14 +131,29 @@ impl Decider {
         Ok(Outcome::Changed(moved))
     }
 
-    /// Tells the components that a bundle gains or loses.
+    /// Tells the components that a bundle gains or loses, or of which it needs more.
     fn count_bundle(&mut self, bundle: &str, old: &[Line], new: &[Line]) {
         for (lines, others, delta, verb) in
             [(old, new, -1, "removed from"), (new, old, 1, "added to")]
         {
             for line in lines.iter().filter(|line| !contains(others, &line.sku)) {
                 let reason = format!("{verb} the bundle {bundle}");
-                self.change(&line.sku, Entry::setting(&reason)).bundle_count += delta;
+                let row = self.change(&line.sku, Entry::setting(&reason));
+                row.bundle_count += delta;
+                row.max_per_bundle = match row.bundle_count {
+                    0 => 0,
+                    _ => row.max_per_bundle.max(line.quantity),
+                };
+            }
+        }
+        for line in new {
+            if self
+                .row(&line.sku)
+                .is_some_and(|row| row.max_per_bundle < line.quantity)
+            {
+                let reason = format!("the bundle {bundle} needs more units");
+                self.change(&line.sku, Entry::setting(&reason))
+                    .max_per_bundle = line.quantity;
             }
         }
     }

@@ -14,6 +14,10 @@
 //! [`Plan::uncounted`](super::Plan::uncounted). Either the switch waits for that write and finds
 //! the order, or the write fails and the payment is decided again.
 //!
+//! The mugs can also get a new SKU, or become a bundle of a blank mug and a box, because nothing
+//! holds their units. A cart follows the rename when it is paid for, and a line that has become a
+//! bundle gets its components at the same moments as a counted one gets its units.
+//!
 //! If counting is turned off, no delivery will ever be booked for the backorders. So they take the
 //! free units that are left, and the rest ship without stock, as the line of a new order would.
 
@@ -21,7 +25,7 @@ use super::allocate::Owner;
 use super::hold::SafetyStock;
 use super::{Decider, Entry};
 use crate::model::{
-    BACKORDER, DEFAULT_LOCATION, HeldLine, MovementKind, Outcome, Refusal, Reservation, Units,
+    BACKORDER, DEFAULT_LOCATION, HeldLine, Line, MovementKind, Outcome, Refusal, Reservation, Units,
 };
 
 impl Decider {
@@ -31,6 +35,14 @@ impl Decider {
         &mut self,
         cart: &mut Reservation,
     ) -> Result<Option<Outcome>, Refusal> {
+        let uncounted = || cart.parts().filter(|part| !part.counted);
+        if uncounted().any(|part| !self.rows.contains_key(&part.sku)) {
+            return Ok(Some(Outcome::Stale));
+        }
+        if let Some(unexpanded) = self.unexpanded(uncounted().map(|part| &*part.sku)) {
+            return Ok(Some(unexpanded));
+        }
+        self.expand_new_bundles(cart, |_| true);
         self.rely_on_uncounted(cart);
         let is_switched = |part: &HeldLine| !part.counted && !self.uncounted.contains(&part.sku);
         if !cart.parts().any(is_switched) {
@@ -39,9 +51,6 @@ impl Decider {
         let mut lines = cart.lines.clone();
         for line in &mut lines {
             for part in line.parts_mut().iter_mut().filter(|part| is_switched(part)) {
-                if !self.rows.contains_key(&part.sku) {
-                    return Ok(Some(Outcome::Stale));
-                }
                 part.counted = self.can_hold_units(part);
             }
             line.counted = line.parts().iter().any(|part| part.counted);
@@ -63,6 +72,66 @@ impl Decider {
             if !part.counted && self.uncounted.contains(&part.sku) {
                 self.plan.uncounted.insert(part.sku.clone());
             }
+        }
+    }
+
+    /// Promises an order its unshipped units of these SKUs, or of their counted components if they
+    /// have become bundles. Returns an outcome only if the batch lacks a row.
+    pub(super) fn follow_switch(
+        &mut self,
+        order: &mut Reservation,
+        skus: &[String],
+    ) -> Option<Outcome> {
+        if let Some(unexpanded) = self.unexpanded(skus.iter().map(String::as_str)) {
+            return Some(unexpanded);
+        }
+        let mut counted = self.expand_new_bundles(order, |part| part.awaits_uncounted(skus));
+        counted.retain(|sku| !self.uncounted.contains(sku));
+        counted.extend_from_slice(skus);
+        self.start_counting_order(order, &counted);
+        None
+    }
+
+    /// Replaces the selected parts that have become bundles with their components, which hold no
+    /// units yet. Returns the SKUs of these components.
+    fn expand_new_bundles(
+        &self,
+        reservation: &mut Reservation,
+        is_selected: impl Fn(&HeldLine) -> bool,
+    ) -> Vec<String> {
+        let mut added = Vec::new();
+        let is_replaced =
+            |part: &HeldLine| is_selected(part) && !self.new_components(part).is_empty();
+        for line in &mut reservation.lines {
+            if !line.parts().iter().any(is_replaced) {
+                continue;
+            }
+            let (replaced, mut parts): (Vec<_>, Vec<_>) =
+                line.parts().iter().cloned().partition(is_replaced);
+            for bundle in replaced {
+                for Line { sku, quantity } in self.new_components(&bundle) {
+                    added.push(sku.clone());
+                    parts.push(HeldLine {
+                        sku: sku.clone(),
+                        epoch: self.epoch(sku),
+                        quantity: bundle.quantity.saturating_mul(*quantity),
+                        fulfilled: bundle.fulfilled.saturating_mul(*quantity),
+                        returned: bundle.returned.saturating_mul(*quantity),
+                        ..HeldLine::default()
+                    });
+                }
+            }
+            parts.sort_by(|a, b| a.sku.cmp(&b.sku));
+            line.components = parts;
+        }
+        added
+    }
+
+    /// Returns the components of an uncounted part whose product has become a bundle.
+    fn new_components(&self, part: &HeldLine) -> &[Line] {
+        match self.row(&part.sku) {
+            Some(row) if !part.counted && row.epoch == part.epoch => &row.components,
+            _ => &[],
         }
     }
 

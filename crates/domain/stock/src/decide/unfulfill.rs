@@ -6,11 +6,12 @@
 //! a second time. The order gets it back in any case, even if it was sold again in between.
 
 use std::collections::BTreeMap;
+use std::iter::zip;
 
 use stanchion_kernel::{Timestamp, Uuid};
 
 use super::levels::check_bounds;
-use super::update::exceeding;
+use super::named_lines::shipped_units;
 use super::{Decider, Entry};
 use crate::model::{HeldLine, Lines, MovementKind, Refusal, Reservation, State, Units};
 
@@ -30,18 +31,14 @@ impl Decider {
         order: &mut Reservation,
         named: Option<&Lines>,
     ) -> Result<(), Refusal> {
-        if let Some(lines) =
-            named.and_then(|named| exceeding(named, &order.lines, HeldLine::returnable))
-        {
-            return Err(Refusal::MoreThanShipped { lines });
-        }
+        let quantities = match named {
+            Some(named) => shipped_units(named, &order.lines)?,
+            None => order.lines.iter().map(HeldLine::returnable).collect(),
+        };
         if order.lines.iter().all(|line| line.returnable() == 0) {
             return Err(Refusal::NothingShipped);
         }
-        for line in &mut order.lines {
-            let wanted = named
-                .map_or(i64::MAX, |named| named.quantity_of(&line.sku))
-                .min(line.returnable());
+        for (line, wanted) in zip(&mut order.lines, quantities) {
             if wanted == 0 {
                 continue;
             }

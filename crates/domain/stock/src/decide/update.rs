@@ -9,8 +9,7 @@ use super::hold::SafetyStock;
 use super::{Decider, Entry, ORDER_TOPIC, RESERVATION_TOPIC, is_repeatable};
 use crate::command::Step;
 use crate::model::{
-    HeldLine, Line, LineTotals, Lines, MovementKind, Outcome, Refusal, Reservation, Short, State,
-    Units,
+    HeldLine, LineTotals, Lines, MovementKind, Outcome, Refusal, Reservation, Short, State, Units,
 };
 
 impl Decider {
@@ -56,10 +55,9 @@ impl Decider {
         if !meets_precondition(&reservation, step, if_version, false) {
             return Err(Refusal::ReservationChanged { reservation });
         }
+        let earlier_totals = reservation.totals.clone();
         match self.all_or_nothing(|decider| decider.take_step(&mut reservation, step)) {
             Ok(None) => {
-                // The step has not updated them yet.
-                let earlier_totals = reservation.totals.clone();
                 // A receiver that writes an unchanged order back must not hear of it again.
                 let has_effect = self.reservations.get(&id) != Some(&reservation);
                 let reservation = self.store(reservation);
@@ -128,7 +126,7 @@ impl Decider {
             } => {
                 self.take_return(reservation, lines, location.as_deref(), *occurred_at)?;
             }
-            Step::StartCounting { skus } => self.start_counting_order(reservation, skus),
+            Step::StartCounting { skus } => return Ok(self.follow_switch(reservation, skus)),
             Step::Release => self.end(reservation, State::Released),
             Step::ExpireNow => {
                 // The database requires a lifetime.
@@ -151,12 +149,14 @@ impl Decider {
     ) -> Result<Option<Outcome>, Refusal> {
         let movements = self.plan.movements.len();
         let counted = self.plan.counted.clone();
+        let uncounted_shipments = self.plan.uncounted_shipments.clone();
         self.undo = Some(BTreeMap::new());
         let result = step(self);
         let undo = self.undo.take().unwrap_or_default();
         if !matches!(result, Ok(None)) {
             self.plan.movements.truncate(movements);
             self.plan.counted = counted;
+            self.plan.uncounted_shipments = uncounted_shipments;
             self.rows.extend(undo);
         }
         result
@@ -319,25 +319,6 @@ fn meets_precondition(
         _ if is_repeated => is_repeatable(reservation.version, if_version),
         _ => version == reservation.version,
     }
-}
-
-/// Finds the `wanted` lines that have more units than the `limit` of their line in a reservation.
-pub(super) fn exceeding(
-    wanted: &Lines,
-    lines: &[HeldLine],
-    limit: fn(&HeldLine) -> i64,
-) -> Option<Vec<Short>> {
-    let short = |Line { sku, quantity }: &Line| {
-        let available = lines.iter().find(|line| line.sku == *sku).map_or(0, limit);
-        (*quantity > available).then(|| Short {
-            sku: sku.clone(),
-            requested: *quantity,
-            available,
-            component: None,
-        })
-    };
-    let too_large: Vec<_> = wanted.iter().filter_map(short).collect();
-    (!too_large.is_empty()).then_some(too_large)
 }
 
 /// Describes a line that gets only `available` of its `requested` units, because of the part with

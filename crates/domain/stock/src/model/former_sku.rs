@@ -25,10 +25,14 @@ pub struct FormerSku {
 }
 
 impl Reservation {
-    /// The SKUs that follow renames. A cart keeps the SKUs with which it was made.
+    /// The SKUs that may have been renamed. Those of which a cart holds units cannot be.
     pub(crate) fn renamable(&self) -> BTreeSet<&str> {
-        let lines = self.lines.iter().filter(|_| self.confirmed_at.is_some());
-        lines
+        if self.confirmed_at.is_none() {
+            let uncounted = self.parts().filter(|part| !part.counted);
+            return uncounted.map(|part| part.sku.as_str()).collect();
+        }
+        self.lines
+            .iter()
             .flat_map(|line| line.components.iter().chain([line]))
             .map(|line| line.sku.as_str())
             .chain(self.totals.iter().map(LineTotals::present_sku))
@@ -36,9 +40,16 @@ impl Reservation {
     }
 
     /// Replaces previous SKUs in an order's lines with their products' current ones. A cart that
-    /// was never confirmed keeps its SKUs.
+    /// was never confirmed keeps its SKUs, and only [notes](HeldLine::rename) the new ones.
     pub fn follow_renames(&mut self, previous: &[FormerSku]) {
-        if self.confirmed_at.is_none() || previous.is_empty() {
+        if previous.is_empty() {
+            return;
+        }
+        if self.confirmed_at.is_none() {
+            let parts = self.lines.iter_mut().flat_map(HeldLine::parts_mut);
+            for part in parts.filter(|part| !part.counted) {
+                part.rename = find(previous, &part.sku, part.epoch).cloned().map(Box::new);
+            }
             return;
         }
         follow(&mut self.lines, previous);
@@ -48,9 +59,20 @@ impl Reservation {
                 totals.epoch = name.present_epoch;
             }
         }
-        // Release 0.3 stores a new SKU only in the lines, so they may not have matched their totals
-        // until now.
         self.update_totals();
+    }
+
+    /// Applies the renames that a cart has noted. Call it as soon as the cart is confirmed.
+    pub(crate) fn follow_noted_renames(&mut self) {
+        let parts = self.lines.iter_mut().flat_map(HeldLine::parts_mut);
+        let noted: Vec<_> = parts
+            .filter_map(|part| Some(*part.rename.take()?))
+            .collect();
+        if !noted.is_empty() {
+            // The totals keep the SKUs that the customer has paid for.
+            self.update_totals();
+            self.follow_renames(&noted);
+        }
     }
 }
 
@@ -68,7 +90,7 @@ fn follow(lines: &mut [HeldLine], previous: &[FormerSku]) {
         }
         follow(&mut line.components, previous);
     }
-    // A line can take the SKU of a shipped line whose product was deleted. It comes first, so that
-    // requests with this SKU mean it.
+    // A line can take the SKU of a shipped line whose product was deleted. The line of the product
+    // that has the SKU now comes first.
     lines.sort_by_cached_key(|line| (line.sku.clone(), Reverse(line.epoch)));
 }

@@ -1,7 +1,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{BACKORDER, DEFAULT_LOCATION, Line, MAX_QUANTITY, is_sku};
+use super::{BACKORDER, DEFAULT_LOCATION, FormerSku, Line, MAX_QUANTITY, is_sku};
 
 /// A line of a reservation, or a component of such a line.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -10,10 +10,19 @@ pub struct HeldLine {
     /// The SKU. If the product gets a new SKU after the reservation is confirmed, this shows the
     /// new one.
     pub sku: String,
+    /// The SKU with which the line was confirmed, as in the order's `totals`. It is present only if
+    /// `sku` has changed or is shared with another line. Send it with `sku` to name this line.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub ordered_as: Option<String>,
     /// The SKU's [epoch](crate::StockRow::epoch), which distinguishes this product from others that
     /// had the same SKU before or after it.
     #[serde(skip)]
     pub epoch: i64,
+    /// For an uncounted part of a cart: the rename that its product has had since. The cart keeps
+    /// showing its own SKU until it is confirmed.
+    #[serde(skip)]
+    pub rename: Option<Box<FormerSku>>,
     /// Number of units, including shipped ones. For a component, this is the total for all bundles
     /// in its line.
     pub quantity: i64,
@@ -59,6 +68,11 @@ impl HeldLine {
             counted: Some(counted),
             ..StoredLine::default()
         })
+    }
+
+    /// The SKU with which the line was confirmed.
+    pub(crate) fn ordered_sku(&self) -> &str {
+        self.ordered_as.as_ref().unwrap_or(&self.sku)
     }
 
     /// The components of a bundle, or else the line itself.
@@ -161,6 +175,8 @@ impl HeldLine {
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct StoredLine {
     sku: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ordered_as: Option<String>,
     #[serde(default, skip_serializing_if = "is_zero")]
     epoch: i64,
     quantity: i64,
@@ -188,6 +204,7 @@ impl From<&HeldLine> for StoredLine {
         let is_located = line.backordered > 0 || line.allocations.iter().any(is_elsewhere);
         Self {
             sku: line.sku.clone(),
+            ordered_as: line.ordered_as.clone(),
             epoch: line.epoch,
             quantity: line.quantity,
             counted: (!line.counted).then_some(false),
@@ -213,6 +230,8 @@ impl From<StoredLine> for HeldLine {
         Self {
             allocations: line.allocations.unwrap_or_else(implied),
             sku: line.sku,
+            ordered_as: line.ordered_as,
+            rename: None,
             epoch: line.epoch,
             quantity: line.quantity,
             counted,

@@ -28,11 +28,44 @@ pub struct Line {
     pub quantity: i64,
 }
 
-/// The lines of a reservation: 1 to [`MAX_LINES`] lines with different SKUs.
+/// A quantity of one line of an order.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct OrderLine {
+    /// The SKU that the line has now, or the one with which it was ordered.
+    #[schema(min_length = 1, max_length = 64, example = "TENT-1")]
+    pub sku: String,
+    /// The line's `ordered_as`. It is required if `sku` fits several lines of the order.
+    #[serde(default)]
+    #[schema(nullable = false, min_length = 1, max_length = 64)]
+    pub ordered_as: Option<String>,
+    /// Number of units.
+    #[schema(minimum = 1, maximum = 1_000_000_000, example = 2)]
+    pub quantity: i64,
+}
+
+impl From<Line> for OrderLine {
+    fn from(Line { sku, quantity }: Line) -> Self {
+        Self {
+            sku,
+            ordered_as: None,
+            quantity,
+        }
+    }
+}
+
+/// The lines of a request: 1 to [`MAX_LINES`] lines with different SKUs. Lines for an order may
+/// share a SKU if their [`OrderLine::ordered_as`] differs.
 ///
 /// They are sorted by SKU, because rows are locked in this order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Lines(Vec<Line>);
+#[serde(transparent)]
+pub struct Lines {
+    lines: Vec<Line>,
+    /// The [`OrderLine::ordered_as`] of each line.
+    #[serde(skip)]
+    ordered_as: Vec<Option<String>>,
+}
 
 /// The reason why lines are invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -78,23 +111,40 @@ impl Lines {
     ///
     /// # Errors
     /// [`LinesError`] for the first invalid line.
-    pub fn new(mut lines: Vec<Line>) -> Result<Self, LinesError> {
+    pub fn new(lines: Vec<Line>) -> Result<Self, LinesError> {
+        Self::of_order(lines.into_iter().map(OrderLine::from).collect())
+    }
+
+    /// Checks and sorts lines for a step of an order.
+    ///
+    /// # Errors
+    /// As for [`Lines::new`].
+    pub fn of_order(mut lines: Vec<OrderLine>) -> Result<Self, LinesError> {
         if lines.is_empty() || lines.len() > MAX_LINES {
             return Err(LinesError::Count(lines.len()));
         }
         for (index, line) in lines.iter().enumerate() {
-            if !is_sku(&line.sku) {
+            if !is_sku(&line.sku) || !line.ordered_as.as_deref().is_none_or(is_sku) {
                 return Err(LinesError::Sku { index });
             }
             if !(1..=MAX_QUANTITY).contains(&line.quantity) {
                 return Err(LinesError::Quantity { index });
             }
-            if lines[..index].iter().any(|earlier| earlier.sku == line.sku) {
+            let is_same = |earlier: &OrderLine| {
+                earlier.sku == line.sku && earlier.ordered_as == line.ordered_as
+            };
+            if lines[..index].iter().any(is_same) {
                 return Err(LinesError::Repeated { index });
             }
         }
         lines.sort_by(|a, b| a.sku.cmp(&b.sku));
-        Ok(Self(lines))
+        let split = |OrderLine {
+                         sku,
+                         ordered_as,
+                         quantity,
+                     }| (Line { sku, quantity }, ordered_as);
+        let (lines, ordered_as) = lines.into_iter().map(split).unzip();
+        Ok(Self { lines, ordered_as })
     }
 
     /// Creates a single line.
@@ -108,25 +158,33 @@ impl Lines {
 
     /// The lines, sorted by SKU.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = &Line> {
-        self.0.iter()
+        self.lines.iter()
+    }
+
+    /// The lines, each with its [`OrderLine::ordered_as`].
+    pub(crate) fn with_ordered_as(&self) -> impl Iterator<Item = (&Line, Option<&str>)> {
+        let ordered_as = self.ordered_as.iter().map(Option::as_deref);
+        self.lines.iter().zip(ordered_as)
     }
 
     /// The SKUs in order.
     pub fn skus(&self) -> impl ExactSizeIterator<Item = &str> {
-        self.0.iter().map(|line| line.sku.as_str())
+        self.lines.iter().map(|line| line.sku.as_str())
     }
 
     /// The quantity of a SKU; 0 without a line.
     #[must_use]
     pub fn quantity_of(&self, sku: &str) -> i64 {
-        let at = self.0.binary_search_by(|line| line.sku.as_str().cmp(sku));
-        at.map_or(0, |at| self.0[at].quantity)
+        let at = self
+            .lines
+            .binary_search_by(|line| line.sku.as_str().cmp(sku));
+        at.map_or(0, |at| self.lines[at].quantity)
     }
 
     /// The line, if there is exactly one.
     #[must_use]
     pub fn single(&self) -> Option<&Line> {
-        match self.0.as_slice() {
+        match self.lines.as_slice() {
             [line] => Some(line),
             _ => None,
         }

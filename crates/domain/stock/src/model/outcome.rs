@@ -47,6 +47,15 @@ pub struct Short {
     pub component: Option<String>,
 }
 
+/// A line of a request whose SKU fits several lines of an order.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AmbiguousLine {
+    /// The SKU in the request.
+    pub sku: String,
+    /// The [`ordered_as`](crate::HeldLine::ordered_as) of each line that it fits.
+    pub ordered_as: Vec<String>,
+}
+
 /// The reason why a command was refused. Any quantities in it were read while the rows were locked.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
@@ -117,6 +126,15 @@ pub enum Refusal {
         /// The lines that are too large. Their `available` is the largest quantity allowed.
         lines: Vec<Short>,
     },
+    /// A SKU fits several lines of an order, because one product has taken the SKU of another.
+    #[error("a SKU fits several lines of the order: add `ordered_as` to say which one you mean")]
+    AmbiguousSku {
+        /// The lines of the request that need it.
+        lines: Vec<AmbiguousLine>,
+    },
+    /// The lines for a cart have an [`ordered_as`](crate::OrderLine::ordered_as).
+    #[error("only the lines of an order have `ordered_as`: omit it for a cart")]
+    NotAnOrder,
     /// There is no shipment to take back.
     #[error("the reservation has no units that are shipped and not returned")]
     NothingShipped,
@@ -226,9 +244,24 @@ pub enum Refusal {
     /// The idempotency key belongs to another request.
     #[error("the idempotency key was already used for a different request")]
     KeyReused,
+    /// Another caller has sent the same request with the same idempotency key, and it took effect.
+    #[error("another caller has already applied this request with the same idempotency key")]
+    AlreadyApplied,
 }
 
 impl Refusal {
+    /// Whether the refusal is stored under the request's idempotency key. It is not if the caller
+    /// is expected to go on with the same key, for example with the current version.
+    pub(crate) fn uses_key(&self) -> bool {
+        !matches!(
+            self,
+            Self::Expired { .. }
+                | Self::FutureTime
+                | Self::ReservationChanged { .. }
+                | Self::VersionConflict { .. }
+        )
+    }
+
     /// The name in metrics.
     #[must_use]
     pub fn name(&self) -> &'static str {
@@ -244,6 +277,8 @@ impl Refusal {
             Self::CountTime => "count_time",
             Self::CountedSince => "counted_since",
             Self::FutureTime => "future_time",
+            Self::AmbiguousSku { .. } => "ambiguous_sku",
+            Self::NotAnOrder => "not_an_order",
             Self::NothingShipped => "nothing_shipped",
             Self::Unshipped { .. } => "unshipped",
             Self::HasUnits { .. } => "has_units",
@@ -263,6 +298,7 @@ impl Refusal {
             Self::CountConflict { .. } => "count_conflict",
             Self::OutOfBounds { .. } => "out_of_bounds",
             Self::KeyReused => "key_reused",
+            Self::AlreadyApplied => "already_applied",
         }
     }
 }

@@ -86,6 +86,9 @@ pub struct StockRow {
     pub components: Vec<Line>,
     /// Number of bundles that contain this SKU.
     pub bundle_count: i64,
+    /// The most units of this SKU that one bundle needs; 0 without bundles. It does not fall while
+    /// any bundle is left, because that would mean reading all of them.
+    pub max_per_bundle: i64,
     /// Time of the last movement, by the database's clock.
     pub updated_at: Timestamp,
 }
@@ -309,6 +312,11 @@ impl StockRow {
         }
     }
 
+    /// The units in stock and in all, as far as they decide whether one bundle can be ordered.
+    pub(crate) fn supply_of_bundles(&self) -> [i64; 2] {
+        [self.offerable_from_stock(), self.offerable()].map(|units| units.min(self.max_per_bundle))
+    }
+
     /// Whether two rows differ at most in the values that every sale and every delivery at the
     /// default location writes.
     pub(crate) fn has_details_of(&self, other: &Self) -> bool {
@@ -326,6 +334,7 @@ impl StockRow {
             && self.epoch == other.epoch
             && self.imported_reservation == other.imported_reservation
             && self.bundle_count == other.bundle_count
+            && self.max_per_bundle == other.max_per_bundle
             && self.has_own_low_stock == other.has_own_low_stock
             && self.default_stocked == other.default_stocked
             && self.elsewhere == other.elsewhere

@@ -5,8 +5,8 @@
 //! shop has recorded the tents' price.
 //!
 //! So we also store the lines as they were ordered, and derive the totals from the difference.
-//! Unlike counters, they stay correct when a server of release 0.3 changes the order. If that
-//! release has confirmed it, its current lines are all that we know.
+//! Unlike counters, they cannot disagree with the lines. An order without ordered lines, such as a
+//! newly imported one, counts as ordered with its current lines.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -41,10 +41,17 @@ impl LineTotals {
     pub(crate) fn present_sku(&self) -> &str {
         self.renamed_to.as_ref().unwrap_or(&self.sku)
     }
+
+    fn belongs_to(&self, line: &HeldLine) -> bool {
+        line.sku == self.present_sku()
+            && line.epoch == self.epoch
+            && line.ordered_as.as_ref().is_none_or(|sku| *sku == self.sku)
+    }
 }
 
 impl Reservation {
-    /// Brings the totals of an order up to date with its lines and its state.
+    /// Brings the totals of an order up to date with its lines and its state, and sets each line's
+    /// `ordered_as`.
     pub(crate) fn update_totals(&mut self) {
         // A list leaves out unreadable lines, which must not look canceled.
         if self.confirmed_at.is_none() || self.lines.is_empty() {
@@ -52,29 +59,37 @@ impl Reservation {
             return;
         }
         if self.totals.is_empty() {
-            let ordered = |line: &HeldLine| LineTotals {
-                sku: line.sku.clone(),
-                epoch: line.epoch,
-                ordered: line.quantity,
-                ..LineTotals::default()
-            };
-            self.totals = self.lines.iter().map(ordered).collect();
+            for line in &mut self.lines {
+                line.ordered_as = None;
+                self.totals.push(LineTotals {
+                    sku: line.sku.clone(),
+                    epoch: line.epoch,
+                    ordered: line.quantity,
+                    ..LineTotals::default()
+                });
+            }
         }
+        let taken_skus: Vec<_> = self
+            .totals
+            .iter()
+            .filter_map(|totals| totals.renamed_to.clone().filter(|sku| *sku != totals.sku))
+            .collect();
         // A cart can have one product under both its old and its new SKU, so each line is used only
         // once.
-        let mut lines: Vec<_> = self.lines.iter().collect();
-        let removed = HeldLine::default();
+        let mut lines: Vec<_> = self.lines.iter_mut().collect();
         for totals in &mut self.totals {
-            let line = lines
-                .iter()
-                .position(|line| line.sku == totals.present_sku() && line.epoch == totals.epoch)
-                .map_or(&removed, |index| lines.remove(index));
+            let mut removed = HeldLine::default();
+            let line = match lines.iter().position(|line| totals.belongs_to(line)) {
+                Some(index) => lines.remove(index),
+                None => &mut removed,
+            };
+            line.ordered_as = taken_skus.contains(&line.sku).then(|| totals.sku.clone());
             let kept = if self.state == State::Released {
                 line.fulfilled
             } else {
                 line.quantity
             };
-            // An import through release 0.3 can have added units.
+            // A line with more units than were ordered has canceled none.
             totals.canceled = totals.ordered.saturating_sub(kept).max(0);
             totals.fulfilled = line.fulfilled;
             totals.returned = line.returned;

@@ -1,6 +1,8 @@
 //! Changes of what a SKU stands for. They run in the caller's transaction, which changes the
 //! product too.
 
+use std::iter::zip;
+
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::query::Query;
 use stanchion_store::{StoreError, Transaction, Tx};
@@ -49,7 +51,8 @@ impl Stock {
 
     /// Reserves units for the unshipped orders of SKUs that were
     /// [uncounted](crate::StockConfig::uncounted) until now. Call it in the transaction that turns
-    /// on stock tracking for them. Repeating it changes nothing.
+    /// on stock tracking for them, or that makes them [bundles](Stock::set_components). Their lines
+    /// then get the components. Repeating it changes nothing.
     ///
     /// Say that five mugs were sold without tracking, and are still on the shelf. Without this
     /// call, the first count would put them on sale again.
@@ -87,24 +90,39 @@ impl Stock {
                 return Ok(());
             };
             after = (*time, *id);
-            let commands: Vec<_> = orders
+            let commands = orders
                 .into_iter()
                 .filter_map(|order| counting_action(order, skus))
                 .map(|action| self.command(action, None))
                 .collect();
-            if commands.is_empty() {
-                continue;
-            }
-            let outcomes = backend
-                .decide(Some(tx), self.engine.batch(commands))
-                .await?;
-            if !outcomes
-                .iter()
-                .all(|outcome| matches!(outcome, Outcome::Updated(_)))
-            {
-                return Err(StoreError::Conflict("an unshipped order has changed".into()).into());
+            self.update_orders(commands, tx).await?;
+        }
+    }
+
+    /// Decides commands in one batch, and in a second one those that need the rows of components.
+    async fn update_orders(
+        &self,
+        mut commands: Vec<Command>,
+        tx: &mut dyn Transaction,
+    ) -> Result<(), StockError> {
+        while !commands.is_empty() {
+            let batch = self.engine.batch(commands.clone());
+            let outcomes = self.engine.backend.decide(Some(tx), batch).await?;
+            for (mut command, outcome) in zip(std::mem::take(&mut commands), outcomes) {
+                match outcome {
+                    Outcome::Updated(_) => {}
+                    Outcome::Unexpanded(bundles) if command.components.is_empty() => {
+                        command.components = self.engine.bundles.learn(bundles);
+                        commands.push(command);
+                    }
+                    _ => {
+                        let why = "an unshipped order has changed";
+                        return Err(StoreError::Conflict(why.into()).into());
+                    }
+                }
             }
         }
+        Ok(())
     }
 
     /// Lists the SKUs of the bundles that contain a SKU, in order. It reads all bundles, so do not

@@ -120,8 +120,8 @@ impl Stock {
     ///
     /// # Errors
     /// [`StockError::Refused`] with [`Refusal::NoReservation`], [`Refusal::ReservationChanged`],
-    /// [`Refusal::MoreThanShipped`] or [`Refusal::NotRestockable`]; otherwise as for
-    /// [`Stock::adjust`].
+    /// [`Refusal::MoreThanShipped`], [`Refusal::AmbiguousSku`] or [`Refusal::NotRestockable`];
+    /// otherwise as for [`Stock::adjust`].
     pub async fn take_return(
         &self,
         id: Uuid,

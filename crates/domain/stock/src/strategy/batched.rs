@@ -53,11 +53,15 @@ pub(crate) struct Pending {
 
 /// The reply of a queue to a caller.
 #[derive(Debug)]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "the large variant is the usual one"
+)]
 enum Response {
     Decided(Result<Outcome, StockError>),
     /// Another client has locked a row of the command. The caller waits for it outside of the
     /// queue.
-    Locked(Command),
+    Locked(Box<Command>),
 }
 
 impl Pending {
@@ -120,7 +124,7 @@ pub(crate) async fn run(
         }
         match answered.await {
             Ok(Response::Decided(outcome)) => return outcome,
-            Ok(Response::Locked(returned)) => command = returned,
+            Ok(Response::Locked(returned)) => command = *returned,
             Err(_) => {
                 let abandoned = "the worker of the queue ended early".to_owned();
                 return Err(StoreError::CommitUnknown(abandoned).into());

@@ -48,7 +48,7 @@ pub(crate) async fn on_one_connection(url: &str, strategy: Strategy) -> (Store, 
     (store, stock)
 }
 
-async fn open(url: &str, max_connections: u32) -> Store {
+pub(crate) async fn open(url: &str, max_connections: u32) -> Store {
     let config = StoreConfig {
         max_connections,
         ..StoreConfig::new(url)

@@ -12,6 +12,7 @@ mod databases;
 mod expiries;
 mod guards;
 mod lost_messages;
+mod migrations;
 mod notes;
 mod own_transaction;
 mod postgres_locks;

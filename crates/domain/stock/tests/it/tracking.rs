@@ -114,6 +114,34 @@ async fn the_start_of_counting_waits_for_an_uncommitted_payment() {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
+async fn the_start_of_counting_waits_for_a_payment_with_the_previous_sku() {
+    let (subject, database) = ledger(Strategy::Batched).await;
+    let stock = &subject.stock;
+    let cart = uncounted_cart(stock, "ROWLESS").await;
+    receive(stock, "~RENAMED", 1).await;
+    let mut payment = subject.store.begin().await.unwrap();
+    stock
+        .confirm(cart, Confirm::default(), Some(&mut payment))
+        .await
+        .unwrap();
+    let mut rename = subject.store.begin().await.unwrap();
+    stock
+        .rename("ROWLESS", Some("RENAMED"), &mut rename)
+        .await
+        .unwrap();
+    rename.commit().await.unwrap();
+
+    let merchant = subject.clone();
+    let switched =
+        tokio::spawn(async move { switch(&merchant, "RENAMED").await.commit().await.unwrap() });
+    wait_until_blocked_or_done(&database, &switched).await;
+    payment.commit().await.unwrap();
+    switched.await.unwrap();
+    assert_counted(stock, "RENAMED").await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_shipment_that_is_taken_back_during_the_start_of_counting_is_counted() {
     let (subject, database) = ledger(Strategy::Pessimistic).await;
     let stock = subject.other.clone();

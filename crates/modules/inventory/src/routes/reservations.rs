@@ -18,7 +18,7 @@ use stanchion_kernel::{Uuid, calls};
 use stanchion_shop::ShopError;
 use stanchion_shop::access::can_read_inactive;
 use stanchion_shop::problems::{of_reservation, to_problem};
-use stanchion_stock::{Invalid, Line, Lines, Reservation, StockError};
+use stanchion_stock::{Invalid, Lines, OrderLine, Reservation, StockError};
 use stanchion_store::idempotency::IdempotencyKey;
 use stanchion_web::auth::Caller;
 use stanchion_web::conditional::versioned;
@@ -60,11 +60,13 @@ async fn step_once(
 
 /// Checks the lines of a request. Their SKUs are normalized first, so that two encodings of one SKU
 /// are a duplicate.
-fn checked(mut lines: Vec<Line>) -> Result<Lines, Problem> {
+fn checked(lines: Vec<impl Into<OrderLine>>) -> Result<Lines, Problem> {
+    let mut lines: Vec<OrderLine> = lines.into_iter().map(Into::into).collect();
     for line in &mut lines {
         line.sku = normalize_sku(std::mem::take(&mut line.sku));
+        line.ordered_as = line.ordered_as.take().map(normalize_sku);
     }
-    let lines = Lines::new(lines)
+    let lines = Lines::of_order(lines)
         .map_err(|error| to_problem(StockError::Invalid(Invalid::Lines(error))))?;
     for sku in lines.skus() {
         calls::tag(calls::SKU_TAG, &sku);

@@ -195,8 +195,19 @@ impl Model {
                     .iter()
                     .filter(|line| others.iter().all(|other| other.sku != line.sku))
                 {
-                    self.note(&line.sku, &format!("{verb} the bundle {sku}"))
-                        .bundle_count += delta;
+                    let row = self.note(&line.sku, &format!("{verb} the bundle {sku}"));
+                    row.bundle_count += delta;
+                    if row.bundle_count == 0 {
+                        row.max_per_bundle = 0;
+                    } else if delta > 0 {
+                        row.max_per_bundle = row.max_per_bundle.max(line.quantity);
+                    }
+                }
+            }
+            for line in new {
+                if line.quantity > self.row(&line.sku).max_per_bundle {
+                    let reason = format!("the bundle {sku} needs more units");
+                    self.note(&line.sku, &reason).max_per_bundle = line.quantity;
                 }
             }
             self.note(sku, "the components were set").components = new.to_vec();

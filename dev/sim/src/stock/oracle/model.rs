@@ -50,7 +50,17 @@ pub(super) type Deltas = BTreeMap<(String, String), Units>;
 struct First {
     fingerprint: [u8; 32],
     outcome: Outcome,
+    /// The end of the transaction that has stored it.
+    stored_at: Timestamp,
     until: Timestamp,
+}
+
+/// Whether an outcome leaves its key unused, so that the caller can go on with the current version.
+fn is_failed_precondition(outcome: &Outcome) -> bool {
+    matches!(
+        outcome,
+        Outcome::Refused(Refusal::ReservationChanged { .. } | Refusal::VersionConflict { .. })
+    )
 }
 
 pub(super) type Decided<T> = Result<T, Refusal>;
@@ -89,8 +99,16 @@ impl Model {
         let Some(key) = command.key.as_ref().filter(|_| !is_interim) else {
             return self.act(&command.action);
         };
+        // A refusal is ordered at its read, but its key appears only with its commit. A second
+        // request that stores nothing does not run into that key until then.
+        let is_hidden = |first: &First| {
+            matches!(first.outcome, Outcome::Refused(_))
+                && first.stored_at >= at
+                && is_failed_precondition(told)
+        };
         if let Some(first) = self.responses.get(&name(key))
             && first.until > at
+            && !is_hidden(first)
         {
             let again = if first.fingerprint == key.fingerprint {
                 first.outcome.clone()
@@ -102,9 +120,13 @@ impl Model {
             }
         }
         let outcome = self.act(&command.action);
+        if is_failed_precondition(&outcome) {
+            return outcome;
+        }
         let first = First {
             fingerprint: key.fingerprint,
             outcome: outcome.clone(),
+            stored_at: decision.ended,
             until: at.saturating_add(decision.keep),
         };
         self.responses.insert(name(key), first);

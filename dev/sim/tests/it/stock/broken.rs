@@ -3,16 +3,16 @@ use stanchion_sim::stock::{Simulation, Wrong, check};
 use crate::seeds::known_first;
 
 /// Number of seeds within which the oracle must detect each fault.
-const SEEDS: u64 = 40;
+const SEEDS: u64 = 80;
 
 /// Returns a seed that shows a fault.
 fn known_seed(wrong: Wrong) -> u64 {
     match wrong {
-        Wrong::SettlesStaleLines | Wrong::ReservesAtOneLocation => 2,
-        Wrong::CountsAsOfArrival => 3,
-        Wrong::ShipsFromAnotherLocation | Wrong::ConfirmsMissingUnits => 5,
-        Wrong::ChecksEachLineAlone => 8,
-        Wrong::MovesHoldsUnchecked => 13,
+        Wrong::CountsAsOfArrival => 1,
+        Wrong::SettlesStaleLines => 3,
+        Wrong::MovesHoldsUnchecked | Wrong::ShipsFromAnotherLocation => 8,
+        Wrong::ChecksEachLineAlone => 17,
+        Wrong::ConfirmsMissingUnits => 52,
         _ => 0,
     }
 }

@@ -10,6 +10,12 @@ fn every_response_matches_the_oracle_with_every_seed() {
 }
 
 #[test]
+fn a_failed_precondition_can_overtake_a_refusal_with_the_same_key() {
+    let seed = 230;
+    assert_no_breach(check(&Simulation { seed, wrong: None }.run()));
+}
+
+#[test]
 fn the_same_seed_has_the_same_history() {
     assert_reproducible(0..5, |seed| Simulation { seed, wrong: None }.run());
 }

@@ -9,7 +9,7 @@ SELECT c.position, latest.stopped_at,
 FROM unnest((SELECT $1::text[]), $2::bigint[], $3::text[], $4::timestamptz[], $5::timestamptz[], $6::boolean[], $7::uuid[])
     WITH ORDINALITY AS c (sku, epoch, location, since, recorded_since, is_count, order_id, position)
 CROSS JOIN LATERAL (
-    SELECT max(CASE WHEN counted_at = stopped_at THEN shelf_counted_at ELSE counted_at END) AS counted_at, max(stopped_at) AS stopped_at
+    SELECT max(counted_at) AS counted_at, max(stopped_at) AS stopped_at
     FROM (
         SELECT c.sku, c.epoch
         UNION ALL
@@ -17,7 +17,7 @@ CROSS JOIN LATERAL (
     ) AS n
     -- The limit prevents a join that reads the whole table.
     CROSS JOIN LATERAL (
-        SELECT counted_at, stopped_at, shelf_counted_at FROM stanchion_stock.last_counts
+        SELECT counted_at, stopped_at FROM stanchion_stock.last_counts
         WHERE sku = n.sku AND epoch = n.epoch AND location = c.location LIMIT 1
     ) AS counts
 ) AS latest

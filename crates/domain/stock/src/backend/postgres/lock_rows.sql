@@ -4,7 +4,7 @@ WITH found AS (
     SELECT sku, on_hand, reserved, version, low_stock, updated_at, backorder_limit, shortage_version,
         default_stocked, bundle_count, elsewhere::text, components::text, has_own_low_stock, confirmed, has_backorder_limit,
         unsellable::text, epoch, imported_reservation, safety_stock, has_own_safety_stock, preorder, restock_expected_at,
-        counted_arrivals, counted_departures
+        counted_arrivals, counted_departures, max_per_bundle
     FROM stanchion_stock.stock
     WHERE sku = ANY ((SELECT $1::text[])::text[])
         AND (SELECT set_config('lock_timeout', coalesce($2, current_setting('lock_timeout')), true)) IS NOT NULL

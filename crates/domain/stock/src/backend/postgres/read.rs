@@ -20,7 +20,7 @@ macro_rules! select_rows {
             "SELECT clock_timestamp(), sku, on_hand, reserved, version, low_stock, updated_at, backorder_limit, shortage_version,
                 default_stocked, bundle_count, elsewhere::text, components::text, has_own_low_stock, confirmed, has_backorder_limit,
                 unsellable::text, epoch, imported_reservation, safety_stock, has_own_safety_stock, preorder, restock_expected_at,
-                counted_arrivals, counted_departures
+                counted_arrivals, counted_departures, max_per_bundle
             FROM stanchion_stock.stock ",
             $rest
         )
@@ -51,7 +51,7 @@ macro_rules! select_by_id {
             ") SELECT ",
             reservation_columns!(),
             ",
-                confirmed_at IS NOT NULL AND EXISTS (
+                (confirmed_at IS NOT NULL OR jsonb_path_exists(lines, 'strict $.**.counted', silent => true)) AND EXISTS (
                     SELECT FROM stanchion_stock.former_skus
                     WHERE sku = ANY (ARRAY(
                         SELECT jsonb_path_query(lines || coalesce(ordered_lines, '[]'), 'strict $.**.sku', silent => true) #>> '{}'
@@ -74,6 +74,7 @@ pub(super) const LOCK_RESERVATIONS: &str = select_by_id!("ORDER BY id FOR NO KEY
 pub(super) const CURRENT_SKUS: &str =
     "SELECT sku, epoch, last_version, present_sku, present_epoch FROM stanchion_stock.former_skus
     WHERE sku = ANY ((SELECT $1::text[])::text[])";
+pub(super) const PREVIOUS_SKUS: &str = "SELECT sku FROM stanchion_stock.former_skus WHERE present_sku = ANY ((SELECT $1::text[])::text[])";
 pub(super) const REFERENCED: &str =
     select_reservations!("WHERE reference = $3 AND id < $1 ORDER BY id DESC LIMIT $2");
 pub(super) const NEWEST: &str = select_reservations!("WHERE id < $1 ORDER BY id DESC LIMIT $2");
@@ -112,7 +113,8 @@ pub(super) const REQUESTS: &str = include_str!("requests.sql");
 #[derive(Debug)]
 pub(super) struct FoundReservation {
     reservation: Reservation,
-    /// Whether it is an order with a SKU that some product has given up.
+    /// Whether it is an order or a cart with an uncounted part, and has a SKU that some product has
+    /// given up.
     has_previous_sku: bool,
     pub(super) read_at: Timestamp,
 }
@@ -253,7 +255,7 @@ pub(super) async fn scan(
     .await
 }
 
-/// Gives orders the current SKUs of their products. It needs no statement for carts.
+/// Gives orders the current SKUs of their products. It needs no statement for counted carts.
 async fn follow_renames(
     connection: &mut dyn Executor,
     mut found: Vec<Reservation>,
@@ -429,6 +431,7 @@ pub(super) fn stock_row(row: &PgRow) -> Result<StockRow, StoreError> {
         restock_expected_at: restock_expected_at.map(StoredTime::get),
         counted_arrivals: row.try_get(23)?,
         counted_departures: row.try_get(24)?,
+        max_per_bundle: row.try_get(25)?,
     })
 }
 

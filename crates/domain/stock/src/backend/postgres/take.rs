@@ -127,6 +127,7 @@ impl Shortcut {
 /// Whether the statement would take one unit from a row.
 fn is_suitable(row: &StockRow) -> bool {
     row.available() - 1 > row.low_stock + row.safety_stock
+        && row.available() > row.max_per_bundle + row.safety_stock
         && row.elsewhere.is_empty()
         && row.backorders.is_empty()
         && row.epoch == 0

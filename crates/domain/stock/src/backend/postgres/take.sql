@@ -1,12 +1,13 @@
 -- Reserves `$2` units of the SKU `$1`. PostgreSQL checks the condition again after a wait for the
 -- row lock, so the latest row decides. A row that would become low, not counting its safety stock,
 -- is left to the strategy with locks, which announces the level. So is an uncounted SKU, one with a
--- choice of locations, and one that an earlier product had. A bundle has no units, so it fails the
--- first condition.
+-- choice of locations, one that an earlier product had, and one that would have too few units for a
+-- bundle. A bundle has no units, so it fails the first condition.
 WITH taken AS (
     UPDATE stanchion_stock.stock
     SET reserved = reserved + $2, version = version + 1, updated_at = clock_timestamp()
     WHERE sku = $1 AND on_hand - reserved - $2 > low_stock + safety_stock AND elsewhere IS NULL AND epoch = 0
+        AND on_hand - reserved - $2 >= max_per_bundle + safety_stock
         AND (SELECT sku FROM ({uncounted}) AS u WHERE sku = ANY (ARRAY[$1]) ORDER BY sku LIMIT 1) IS NULL
         AND (SELECT set_config('lock_timeout', coalesce($3, current_setting('lock_timeout')), true)) IS NOT NULL
     RETURNING sku, version, updated_at

@@ -3,8 +3,8 @@ use stanchion_testkit::Postgres as Server;
 
 use super::read::{
     BUNDLES_OF, CURRENT_SKUS, DUE, HELD, HELD_UNTIL, HISTORIES, LOCK_RESERVATIONS, LOCK_ROWS,
-    LOCKED, MATCHING, MOVEMENTS, NEWEST, NEWEST_CONFIRMED, OLDEST_CONFIRMED, REFERENCED, REQUESTS,
-    RESERVATIONS, ROW, ROWS, ROWS_AFTER,
+    LOCKED, MATCHING, MOVEMENTS, NEWEST, NEWEST_CONFIRMED, OLDEST_CONFIRMED, PREVIOUS_SKUS,
+    REFERENCED, REQUESTS, RESERVATIONS, ROW, ROWS, ROWS_AFTER,
 };
 use super::take::{NOTE, TAKE};
 use super::view::UNCOUNTED;
@@ -25,6 +25,7 @@ INSERT INTO stanchion_stock.opening_balances SELECT 'B-' || n, 'default', 1, 0, 
 INSERT INTO stanchion_stock.former_skus SELECT 'F-' || n, 0, 1, 'S-' || n, 0, 0 FROM generate_series(1, :rows) AS n;
 INSERT INTO stanchion_stock.deleted_skus SELECT gen_random_uuid(), 'D-' || n, 0, 1 FROM generate_series(1, :rows) AS n;
 INSERT INTO stanchion_stock.last_counts SELECT 'S-' || n, 0, 'default', now() FROM generate_series(1, :rows) AS n;
+INSERT INTO stanchion_stock.uncounted_shipments SELECT 'S-' || n, 0, now() FROM generate_series(1, :rows) AS n;
 UPDATE stanchion_stock.reservations SET state = 'confirmed', confirmed_at = expires_at, settled_at = NULL WHERE reference LIKE '%01';
 INSERT INTO stanchion_stock.requests
 SELECT 'c', 'r', 'k' || n, decode(repeat('00', 32), 'hex'), '', now() + n * interval '1 second' FROM generate_series(1, :rows) AS n;
@@ -63,6 +64,7 @@ fn statements() -> Vec<(&'static str, &'static str)> {
             "stock_pkey",
         ),
         (CURRENT_SKUS, "former_skus_pkey"),
+        (PREVIOUS_SKUS, "former_skus_by_present"),
         (RESERVATIONS, "former_skus_pkey"),
         (LOCKED, "stock_pkey"),
         (ROW, "stock_pkey"),

@@ -23,6 +23,7 @@ const INSERT_RESERVATIONS: &str = include_str!("write/insert_reservations.sql");
 const INSERT_MOVEMENTS: &str = include_str!("write/insert_movements.sql");
 const INSERT_OUTCOMES: &str = include_str!("write/insert_outcomes.sql");
 const RECORD_COUNTS: &str = include_str!("write/record_counts.sql");
+const RECORD_UNCOUNTED_SHIPMENTS: &str = include_str!("write/record_uncounted_shipments.sql");
 pub(super) const LOCK_SWITCHES: &str = include_str!("lock_switches.sql");
 /// Keeps a location from being deleted and from changing `sellable` until the commit.
 const LOCK_LOCATION: &str =
@@ -78,6 +79,9 @@ pub(super) fn pipeline(
     if !plan.counted.is_empty() {
         statements.push(record_counts(plan));
     }
+    if !plan.uncounted_shipments.is_empty() {
+        statements.push(record_uncounted_shipments(plan));
+    }
     statements.extend(plan.renamed.iter().flat_map(record_rename));
     if notes_changed_skus {
         statements.extend(note_postgres(&plan.changed_skus()));
@@ -119,7 +123,7 @@ fn with_totals(sql: &'static str, now: Timestamp, rows: &[&ChangedRow]) -> PgQue
         .bind(column(rows, |(_, row)| row.low_stock))
 }
 
-/// Binds `$1` to `$24` of a statement for stock rows.
+/// Binds `$1` to `$25` of a statement for stock rows.
 fn with_all_columns(sql: &'static str, now: Timestamp, rows: &[&ChangedRow]) -> PgQuery {
     with_totals(sql, now, rows)
         .bind(column(rows, |(_, row)| row.has_own_low_stock))
@@ -141,6 +145,7 @@ fn with_all_columns(sql: &'static str, now: Timestamp, rows: &[&ChangedRow]) -> 
         }))
         .bind(column(rows, |(_, row)| row.counted_arrivals))
         .bind(column(rows, |(_, row)| row.counted_departures))
+        .bind(column(rows, |(_, row)| row.max_per_bundle))
 }
 
 fn update_reservations(plan: &Plan) -> Result<PgQuery, StoreError> {
@@ -231,6 +236,14 @@ fn record_counts(plan: &Plan) -> PgQuery {
         .bind(column(counts.values(), |last| {
             last.stopped_at.map(Timestamp::to_datetime)
         }))
+}
+
+fn record_uncounted_shipments(plan: &Plan) -> PgQuery {
+    let shipments = &plan.uncounted_shipments;
+    query(RECORD_UNCOUNTED_SHIPMENTS)
+        .bind(column(shipments.keys(), |(sku, _)| sku))
+        .bind(column(shipments.keys(), |(_, epoch)| *epoch))
+        .bind(column(shipments.values(), |time| time.to_datetime()))
 }
 
 fn record_rename(previous: &FormerSku) -> [PgQuery; 2] {

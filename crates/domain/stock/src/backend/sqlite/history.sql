@@ -8,7 +8,7 @@ WITH names AS NOT MATERIALIZED (
 ), latest AS (
     SELECT max(counted_at) AS counted_at, max(stopped_at) AS stopped_at
     FROM (
-        SELECT iif(counted_at_us = stopped_at_us, shelf_counted_at_us, counted_at_us) AS counted_at, stopped_at_us AS stopped_at
+        SELECT counted_at_us AS counted_at, stopped_at_us AS stopped_at
         FROM names CROSS JOIN stanchion_stock_last_counts USING (sku, epoch)
         WHERE location = ?3
         UNION ALL

@@ -20,7 +20,8 @@ macro_rules! select_rows {
         concat!(
             "SELECT sku, on_hand, reserved, version, low_stock, updated_at_us, backorder_limit, shortage_version, default_stocked,
                 bundle_count, elsewhere, components, has_own_low_stock, confirmed, has_backorder_limit, unsellable, epoch, imported_reservation,
-                safety_stock, has_own_safety_stock, preorder, restock_expected_at_us, counted_arrivals, counted_departures
+                safety_stock, has_own_safety_stock, preorder, restock_expected_at_us, counted_arrivals, counted_departures,
+                max_per_bundle
             FROM stanchion_stock_stock ",
             $rest
         )
@@ -193,6 +194,7 @@ fn stock_row(row: &Row<'_>) -> Result<StockRow, StoreError> {
         restock_expected_at: row.get::<_, Option<_>>(21)?.map(Timestamp::from_micros),
         counted_arrivals: row.get(22)?,
         counted_departures: row.get(23)?,
+        max_per_bundle: row.get(24)?,
     })
 }
 
@@ -260,7 +262,7 @@ pub(super) fn scan(
     }
 }
 
-/// Gives an order the current SKUs of its products. It needs no statement for a cart.
+/// Gives an order the current SKUs of its products. It needs no statement for a counted cart.
 fn follow_renames(
     connection: &Connection,
     mut found: Reservation,

@@ -18,13 +18,13 @@ pub(super) const UPDATE_DETAILED: &str = "UPDATE stanchion_stock_stock
         backorder_limit = ?9, shortage_version = ?10, default_stocked = ?11, bundle_count = ?12, elsewhere = ?13, components = ?14,
         has_own_low_stock = ?15, has_backorder_limit = ?16, unsellable = ?17, epoch = ?18, imported_reservation = ?19,
         safety_stock = ?20, has_own_safety_stock = ?21, preorder = ?22, restock_expected_at_us = ?23, counted_arrivals = ?24,
-        counted_departures = ?25
+        counted_departures = ?25, max_per_bundle = ?26
     WHERE sku = ?1 AND version = ?2";
 const ADD: &str = "INSERT INTO stanchion_stock_stock (sku, on_hand, reserved, confirmed, version, low_stock, updated_at_us,
         backorder_limit, shortage_version, default_stocked, bundle_count, elsewhere, components,
         has_own_low_stock, has_backorder_limit, unsellable, epoch, imported_reservation,
-        safety_stock, has_own_safety_stock, preorder, restock_expected_at_us, counted_arrivals, counted_departures)
-    VALUES (?1, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17, ?18, ?19, ?20, ?21, ?22, ?23, ?24, ?25)
+        safety_stock, has_own_safety_stock, preorder, restock_expected_at_us, counted_arrivals, counted_departures, max_per_bundle)
+    VALUES (?1, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17, ?18, ?19, ?20, ?21, ?22, ?23, ?24, ?25, ?26)
     ON CONFLICT (sku) DO NOTHING";
 const LOCATION: &str = "SELECT 1 FROM stanchion_stock_locations WHERE code = ?1 AND sellable = ?2";
 const MAKE: &str = "INSERT INTO stanchion_stock_reservations
@@ -39,6 +39,8 @@ const MOVE: &str = "INSERT INTO stanchion_stock_stock_movements
         author_id, author_name, occurred_at_us, unapplied_delta)
     VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, nullif(?11, 0), ?12, ?13, ?14, nullif(?15, 0))";
 const RECORD_COUNT: &str = include_str!("record_count.sql");
+const RECORD_UNCOUNTED_SHIPMENT: &str = "INSERT INTO stanchion_stock_uncounted_shipments (sku, epoch, shipped_at_us) VALUES (?1, ?2, ?3)
+    ON CONFLICT (sku, epoch) DO UPDATE SET shipped_at_us = max(shipped_at_us, ?3), locations = NULL";
 const KEEP: &str = include_str!("keep.sql");
 
 /// Writes a plan. The caller rolls back after an error.
@@ -78,6 +80,12 @@ pub(super) fn write(
             last.stopped_at.map(Timestamp::as_micros),
         );
         connection.prepare_cached(RECORD_COUNT)?.execute(values)?;
+    }
+    for ((sku, epoch), shipped_at) in &plan.uncounted_shipments {
+        let values = (sku, epoch, shipped_at.as_micros());
+        connection
+            .prepare_cached(RECORD_UNCOUNTED_SHIPMENT)?
+            .execute(values)?;
     }
     for name in &plan.renamed {
         let added = (&name.sku, name.epoch, name.last_version);
@@ -129,6 +137,7 @@ fn write_row(
         row.restock_expected_at.map(Timestamp::as_micros),
         row.counted_arrivals,
         row.counted_departures,
+        row.max_per_bundle,
     ];
     let used = statement.parameter_count();
     Ok(statement.execute(&values[..used])? == 1)

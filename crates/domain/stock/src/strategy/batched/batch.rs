@@ -69,7 +69,7 @@ fn without_locked(engine: &Engine, batch: Vec<Pending>) -> Vec<Pending> {
     let is_blocked = |pending: &Pending| engine.locked.block(&pending.command);
     let (blocked, free): (Vec<_>, Vec<_>) = batch.into_iter().partition(is_blocked);
     for Pending { command, response } in blocked {
-        let _is_received = response.send(Response::Locked(command));
+        let _is_received = response.send(Response::Locked(Box::new(command)));
     }
     free
 }

@@ -5,7 +5,7 @@ use axum::http::HeaderMap;
 use axum::response::Response;
 use serde::Deserialize;
 use stanchion_kernel::Timestamp;
-use stanchion_stock::{Fulfill, Line, Reservation};
+use stanchion_stock::{Fulfill, OrderLine, Reservation};
 use stanchion_web::auth::Caller;
 use stanchion_web::conditional::required_version;
 use stanchion_web::describe::OptionalIfMatch;
@@ -27,7 +27,7 @@ pub(crate) struct FulfillInput {
     /// The shipped units. Omit the field to ship all unshipped units that are on the shelf.
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false, min_items = 1, max_items = 100)]
-    lines: Option<Vec<Line>>,
+    lines: Option<Vec<OrderLine>>,
     /// Code of the location that ships them. By default, units leave from where they are allocated.
     /// Backordered units, and those of `lines` that are missing from their shelf, leave from the
     /// first locations that have free units.

@@ -5,7 +5,7 @@ use axum::http::HeaderMap;
 use axum::response::Response;
 use serde::Deserialize;
 use stanchion_kernel::Timestamp;
-use stanchion_stock::{Line, Reservation, Return};
+use stanchion_stock::{OrderLine, Reservation, Return};
 use stanchion_web::auth::Caller;
 use stanchion_web::conditional::required_version;
 use stanchion_web::describe::{IdempotencyKey, OptionalIfMatch};
@@ -25,7 +25,7 @@ use crate::{Inventory, Sales};
 pub(crate) struct ReturnInput {
     /// The returned units. A bundle comes back with the components that it was sold with.
     #[schema(min_items = 1, max_items = 100)]
-    lines: Vec<Line>,
+    lines: Vec<OrderLine>,
     /// Code of the location that gets the units. It need not be sellable.
     #[serde(default)]
     #[schema(example = "default")]

@@ -4,7 +4,7 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use serde::Deserialize;
-use stanchion_stock::{Line, Reservation, Unfulfill};
+use stanchion_stock::{OrderLine, Reservation, Unfulfill};
 use stanchion_web::auth::Caller;
 use stanchion_web::conditional::required_version;
 use stanchion_web::describe::OptionalIfMatch;
@@ -26,7 +26,7 @@ pub(crate) struct UnfulfillInput {
     /// The units to take back. Omit the field for all that are shipped and not returned.
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false, min_items = 1, max_items = 100)]
-    lines: Option<Vec<Line>>,
+    lines: Option<Vec<OrderLine>>,
 }
 
 /// Take back a shipment

@@ -7,7 +7,7 @@ use axum::response::Response;
 use serde::Deserialize;
 use stanchion_shop::access::can_read_inactive;
 use stanchion_shop::problems::of_reservation;
-use stanchion_stock::{Amend, Line, Reservation, Stock};
+use stanchion_stock::{Amend, OrderLine, Reservation, Stock};
 use stanchion_web::auth::Caller;
 use stanchion_web::conditional::required_version;
 use stanchion_web::describe::{IdempotencyKey, OptionalIfMatch};
@@ -30,7 +30,7 @@ pub(crate) struct ReservationPatch {
     /// All lines that the reservation will have. A confirmed one can only lose unshipped units.
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false, min_items = 1, max_items = 100)]
-    lines: Option<Vec<Line>>,
+    lines: Option<Vec<OrderLine>>,
     /// Codes of the locations that the reservation may use, in order. Its unshipped units
     /// elsewhere, and its backorders, move there. With `null`, it may use all locations, and no
     /// unit moves. A cart's backorders get only units that no confirmed backorder needs.

@@ -49,10 +49,15 @@ impl FirstAttempt {
         };
         let now = inventory.shop.stock().now().await.map_err(to_problem)?;
         let now = now.as_micros().to_be_bytes();
-        let record = idempotency::stored(StatusCode::OK, &HeaderMap::new(), &now);
-        let store = async |_: &mut Tx| Ok::<_, Problem>(record);
+        let host = inventory.shop.host();
+        let store = async |tx: &mut Tx| {
+            // The first attempt may have come with another API key. No response shows its time.
+            let earlier = idempotency::claim_shared(host, &key, tx, &now).await?;
+            let time = earlier.as_deref().unwrap_or(&now);
+            Ok::<_, Problem>(idempotency::stored(StatusCode::OK, &HeaderMap::new(), time))
+        };
         let (KeyedResponse::First(first) | KeyedResponse::Repeated(first)) =
-            idempotency::run_once(inventory.shop.host(), &key, store).await?;
+            idempotency::run_once(host, &key, store).await?;
         let micros = first.body.try_into().map(i64::from_be_bytes);
         let micros = micros.map_err(|_| StoreError::Corrupt("the time of a count".to_owned()))?;
         Ok((Some(Self(Timestamp::from_micros(micros))), start))
