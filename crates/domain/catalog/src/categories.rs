@@ -55,8 +55,13 @@ impl Catalog {
     }
 
     /// Lists the categories by key. Without `any_status`, only public products are featured, and a
-    /// category needs a public product or a rule, in it or in a descendant.
-    pub async fn list_categories(&self, any_status: bool) -> Result<Vec<Category>, CatalogError> {
+    /// category needs a public product in it or in a descendant. The database does not know what a
+    /// rule matches, so `filled_by_rules` has the keys of the categories whose rule adds one.
+    pub async fn list_categories(
+        &self,
+        any_status: bool,
+        filled_by_rules: &BTreeSet<String>,
+    ) -> Result<Vec<Category>, CatalogError> {
         let mut all = self.categories().await?;
         if !any_status {
             let active = self.active_categories().await?;
@@ -64,7 +69,8 @@ impl Catalog {
             let ruled = all
                 .iter()
                 .filter(|category| category.rule.is_some())
-                .map(|category| &category.key);
+                .map(|category| &category.key)
+                .filter(|key| filled_by_rules.contains(*key));
             let visible = active.iter().chain(ruled).flat_map(|key| tree.lineage(key));
             let visible: HashSet<&str> = visible.map(|category| category.key.as_str()).collect();
             all.retain(|category| visible.contains(&*category.key));

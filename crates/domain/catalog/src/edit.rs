@@ -14,6 +14,7 @@ mod markets;
 mod price;
 mod sale;
 pub(crate) mod translations;
+pub(crate) mod unknown;
 
 use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -112,9 +113,12 @@ pub struct ProductEdit {
     variants: Vec<VariantEdit>,
     is_flat: bool,
     remove: Vec<Uuid>,
+    remove_images: Vec<Uuid>,
     /// The variant that the request is about, so that the precondition guards it in place of the
     /// product's own fields.
     subject: Option<Uuid>,
+    /// Whether its author confirms that a future or past sale ends a running one.
+    pub force: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -135,14 +139,17 @@ impl ProductEdit {
     pub fn parse(document: Value, kind: EditKind) -> Result<Self, CatalogError> {
         let mut edit = Self::empty(kind);
         edit.fields = into_object(document)?;
+        unknown::reject_view(&edit.fields)?;
         if kind.ignores_read_only() {
             edit.read_version = edit.fields.get("version").and_then(Value::as_i64);
-            let fields = &mut edit.fields;
-            fields.retain(|name, _| !READ_ONLY.contains(&name.as_str()));
+            unknown::remove_read_only(&mut edit.fields, &READ_ONLY)?;
         }
         edit.currency = edit.fields.remove("currency");
         if kind != EditKind::Create {
             edit.remove = take(&mut edit.fields, "remove_variants")?.unwrap_or_default();
+        }
+        if matches!(kind, EditKind::Patch | EditKind::Put) {
+            edit.remove_images = take(&mut edit.fields, "remove_images")?.unwrap_or_default();
         }
         let flat: Object = FLAT_FIELDS
             .iter()
@@ -200,7 +207,9 @@ impl ProductEdit {
             variants: Vec::new(),
             is_flat: false,
             remove: Vec::new(),
+            remove_images: Vec::new(),
             subject: None,
+            force: false,
         }
     }
 
@@ -209,6 +218,24 @@ impl ProductEdit {
     pub fn stocks(&self) -> impl Iterator<Item = (&str, &Value)> {
         let variants = self.variants.iter();
         variants.filter_map(|variant| Some((&*variant.pointer, variant.stock.as_ref()?)))
+    }
+
+    /// Lists the images that the document deletes, each once. The caller must delete them before it
+    /// applies the document, in the same transaction.
+    ///
+    /// # Errors
+    /// [`CatalogError::Invalid`] if the product lacks one of them.
+    pub fn removed_images(&self, product: &Product) -> Result<Vec<Uuid>, CatalogError> {
+        let stored = product.images.iter().map(|image| image.id);
+        let removed: Vec<_> = stored
+            .filter(|id| self.remove_images.contains(id))
+            .collect();
+        let mut named = self.remove_images.iter();
+        if let Some(at) = named.position(|id| !removed.contains(id)) {
+            let message = "must be the id of one of this product's images";
+            return Err(FieldError::new(format!("/remove_images/{at}"), message).into());
+        }
+        Ok(removed)
     }
 
     /// Whether the document has entries for markets, so that it needs [`ProductEdit::apply_in`].
@@ -545,8 +572,10 @@ impl ProductEdit {
 
 impl VariantEdit {
     fn parse(mut fields: Object, pointer: String, kind: EditKind) -> Result<Self, FieldError> {
+        unknown::reject_view(&fields).map_err(|error| error.within(&pointer))?;
         if kind.ignores_read_only() {
-            fields.retain(|name, _| !READ_ONLY_OF_VARIANT.contains(&name.as_str()));
+            unknown::remove_read_only(&mut fields, &READ_ONLY_OF_VARIANT)
+                .map_err(|error| error.within(&pointer))?;
         }
         let id = take(&mut fields, "id").map_err(|error| error.within(&pointer))?;
         let version = take(&mut fields, "version").map_err(|error| error.within(&pointer))?;

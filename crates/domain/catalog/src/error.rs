@@ -3,8 +3,8 @@ use stanchion_kernel::json::JsonError;
 use stanchion_store::StoreError;
 use stanchion_store::postgres::PgError;
 
-use crate::Unreadable;
 use crate::model::{FieldError, Rate};
+use crate::{RaisedPrice, Unreadable};
 
 /// Errors of the catalog. A write that fails changes nothing.
 #[derive(Debug, thiserror::Error)]
@@ -38,6 +38,13 @@ pub enum CatalogError {
         /// The current rate.
         rate: Rate,
     },
+    /// A future or past sale would end a running one. Contains the prices that would rise, at least
+    /// one.
+    #[error(
+        "a sale with future or past dates would end the running one and raise a price at once ({}): check its dates, wait until that one has ended, or confirm with `force`",
+        .0[0]
+    )]
+    EndsRunningSale(Vec<RaisedPrice>),
     /// Another variant has the same SKU.
     #[error("another variant has the SKU `{sku}`")]
     SkuTaken {
@@ -91,6 +98,14 @@ pub enum CatalogError {
     /// A bulk change or an undo must finish first, as this sentence says.
     #[error("{0}")]
     ActionRunning(&'static str),
+    /// The write belongs to an action whose undo has started.
+    #[error("someone has undone this import or save while it was running, so it was stopped")]
+    ActionUndone,
+    /// An undo does not say what becomes of the stock that its action has changed.
+    #[error(
+        "the action has changed stock: add `\"stock\": true` to the operation to revert that too, or `false` to leave the stock as it is"
+    )]
+    StockChoiceRequired,
     /// The row of the product contains values that cannot be read.
     #[error(transparent)]
     Unreadable(#[from] Unreadable),
@@ -109,6 +124,13 @@ pub enum CatalogError {
     /// Error of the database.
     #[error(transparent)]
     Store(#[from] StoreError),
+}
+
+impl CatalogError {
+    /// Whether the product is not to blame, so that the writes of other products would fail too.
+    pub fn stops_all_writes(&self) -> bool {
+        matches!(self, Self::Store(_) | Self::ActionUndone)
+    }
 }
 
 impl From<rusqlite::Error> for CatalogError {

@@ -10,6 +10,7 @@
 //! products in the same way, one [`Batch`] at a time.
 
 pub(crate) mod batch;
+pub(crate) mod closing;
 pub(crate) mod diff;
 pub(crate) mod images;
 mod later;
@@ -193,7 +194,7 @@ fn first_id_at(time: Timestamp) -> Uuid {
     Uuid::from_u128(u128::try_from(time.as_millis()).unwrap_or_default() << 80)
 }
 
-/// Reads the name of a kind. One that only a later release knows becomes the default.
+/// Reads the name of a kind. A damaged one becomes the default, so that it does not fail a list.
 fn read_kind<T: DeserializeOwned + Default>(row: &Row<'_>, column: &str) -> Result<T, StoreError> {
     let name = Value::String(row.get(column)?);
     Ok(serde_json::from_value(name).unwrap_or_default())

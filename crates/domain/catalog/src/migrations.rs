@@ -20,5 +20,8 @@ pub const MIGRATIONS: Migrations = migrations! {
         "0014_deleted_images",
         "0015_saved_quantities",
         "0016_action_keys",
+        "0017_search_locales",
+        "0018_closed_actions",
+        "0019_cancel_reasons",
     ],
 };

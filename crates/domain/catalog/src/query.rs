@@ -150,8 +150,7 @@ pub(crate) fn check_limit(limit: Option<u32>) -> Result<u32, CatalogError> {
 
 /// Returns the key for sorting by name, without case and accents.
 ///
-/// It must not change: servers of all releases compute it for cursors, and compare it with stored
-/// keys.
+/// It must not change: the database and the cursors of clients contain such keys.
 pub fn sort_key(name: &str) -> String {
     if name.is_ascii() {
         return name[..name.len().min(MAX_SORT_KEY)].to_ascii_lowercase();

@@ -8,34 +8,18 @@ use std::time::Duration;
 use serde::Serialize;
 use stanchion_kernel::Timestamp;
 use stanchion_store::StoreError;
-use stanchion_store::query::Row;
+use stanchion_store::query::{Query, Row};
 use utoipa::ToSchema;
 
-use crate::sql::{ByLanguage, json, texts};
+use crate::sql::{json, locale_key, texts};
 use crate::{Catalog, LanguageTag};
 
-const COUNT: ByLanguage = ByLanguage {
-    name: "search_miss_count",
-    original: include_str!("search_misses/count.sql"),
-    in_locale: include_str!("search_misses/count_in_locale.sql"),
-};
-const PRUNE: ByLanguage = ByLanguage {
-    name: "search_miss_prune",
-    original: include_str!("search_misses/prune.sql"),
-    in_locale: include_str!("search_misses/prune_in_locale.sql"),
-};
-const LIST: ByLanguage = ByLanguage {
-    name: "search_miss_list",
-    original: "SELECT q, dropped_words, count, last_counted_at FROM stanchion_catalog.search_misses
-        ORDER BY count DESC, last_counted_at DESC, q LIMIT $1",
-    in_locale: "SELECT q, dropped_words, count, last_counted_at FROM stanchion_catalog.locale_search_misses WHERE locale = $1
-        ORDER BY count DESC, last_counted_at DESC, q LIMIT $2",
-};
-const DELETE: ByLanguage = ByLanguage {
-    name: "search_miss_delete",
-    original: "DELETE FROM stanchion_catalog.search_misses WHERE q {in texts $1} RETURNING q",
-    in_locale: "DELETE FROM stanchion_catalog.locale_search_misses WHERE locale = $1 AND q {in texts $2} RETURNING q",
-};
+const COUNT: &str = include_str!("search_misses/count.sql");
+const PRUNE: &str = include_str!("search_misses/prune.sql");
+const LIST: &str = "SELECT q, dropped_words, count, last_counted_at FROM stanchion_catalog.search_misses WHERE locale = $1
+    ORDER BY count DESC, last_counted_at DESC, q LIMIT $2";
+const DELETE: &str =
+    "DELETE FROM stanchion_catalog.search_misses WHERE locale = $1 AND q {in texts $2} RETURNING q";
 
 /// Number of frequent texts that are kept, and of recent ones.
 const KEPT: i64 = 1_000;
@@ -74,9 +58,13 @@ impl Catalog {
         locale: Option<&LanguageTag>,
         counts: &HashMap<String, MissCount>,
     ) -> Result<(), StoreError> {
-        let count = COUNT.query(locale).bind(json(counts));
+        let count = Query::new("search_miss_count", COUNT)
+            .bind(locale_key(locale))
+            .bind(json(counts));
         count.execute(&self.store).await?;
-        let prune = PRUNE.query(locale).bind(KEPT);
+        let prune = Query::new("search_miss_prune", PRUNE)
+            .bind(locale_key(locale))
+            .bind(KEPT);
         prune.bind_duration(RETENTION).execute(&self.store).await
     }
 
@@ -86,7 +74,9 @@ impl Catalog {
         locale: Option<&LanguageTag>,
         limit: u32,
     ) -> Result<Vec<SearchMiss>, StoreError> {
-        let query = LIST.query(locale).bind(i64::from(limit));
+        let query = Query::new("search_miss_list", LIST)
+            .bind(locale_key(locale))
+            .bind(i64::from(limit));
         query.read(&self.store, read_miss).await
     }
 
@@ -96,7 +86,9 @@ impl Catalog {
         locale: Option<&LanguageTag>,
         text: &str,
     ) -> Result<bool, StoreError> {
-        let query = DELETE.query(locale).bind(texts(&[text]));
+        let query = Query::new("search_miss_delete", DELETE)
+            .bind(locale_key(locale))
+            .bind(texts(&[text]));
         let deleted = query.write(&self.store, |_| Ok(())).await?;
         Ok(!deleted.is_empty())
     }
@@ -127,14 +119,10 @@ mod tests {
         let database = Postgres::shared().await.empty_database().await;
         plans::open(database.url()).await;
         database.disable_sequential_scans().await;
-        for sql in [PRUNE.original, PRUNE.in_locale] {
-            // The server sends the type of a duration with its value.
-            let (before, after) = for_postgres(sql).split_once("now() - $").unwrap();
-            let (number, after) = after.split_at(1);
-            let typed = format!("{before}now() - ${number}::interval{after}");
-            let plan = database.plan(&typed, Plan::Generic).await;
-            assert!(plan.contains("InitPlan"), "{plan}");
-            assert!(!plan.contains("Nested Loop"), "{plan}");
-        }
+        // The server sends the type of a duration with its value.
+        let typed = for_postgres(PRUNE).replace("now() - $3", "now() - $3::interval");
+        let plan = database.plan(&typed, Plan::Generic).await;
+        assert!(plan.contains("InitPlan"), "{plan}");
+        assert!(!plan.contains("Nested Loop"), "{plan}");
     }
 }

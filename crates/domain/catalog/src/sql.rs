@@ -2,7 +2,6 @@
 
 use serde::Serialize;
 use stanchion_store::Statement;
-use stanchion_store::query::Query;
 
 use crate::{LanguageTag, row};
 
@@ -11,21 +10,9 @@ pub(crate) const fn statement(name: &'static str, template: &'static str) -> Sta
     Statement::new(name, template).with_placeholders(row::placeholders)
 }
 
-/// A statement for data that the original language keeps in one table, and the locales in another.
-pub(crate) struct ByLanguage {
-    pub(crate) name: &'static str,
-    pub(crate) original: &'static str,
-    /// Its first parameter is the locale's tag, and the others are those of `original`.
-    pub(crate) in_locale: &'static str,
-}
-
-impl ByLanguage {
-    pub(crate) fn query(&self, locale: Option<&LanguageTag>) -> Query {
-        match locale {
-            Some(tag) => Query::new(self.name, self.in_locale).bind(tag.to_string()),
-            None => Query::new(self.name, self.original),
-        }
-    }
+/// Returns the value of a column `locale`, which is empty for the original language.
+pub(crate) fn locale_key(locale: Option<&LanguageTag>) -> String {
+    locale.map(LanguageTag::to_string).unwrap_or_default()
 }
 
 /// Returns a value as JSON.

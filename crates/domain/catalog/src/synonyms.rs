@@ -3,23 +3,14 @@
 
 use stanchion_store::StoreError;
 use stanchion_store::feed::{self, Change, Kind};
-use stanchion_store::query::Row;
+use stanchion_store::query::{Query, Row};
 
-use crate::sql::{ByLanguage, json};
+use crate::sql::{json, locale_key};
 use crate::{Catalog, CatalogError, LanguageTag, SYNONYMS_TOPIC};
 
-const READ: ByLanguage = ByLanguage {
-    name: "synonyms_read",
-    original: "SELECT version, phrases FROM stanchion_catalog.synonyms WHERE id = 1",
-    in_locale: "SELECT version, phrases FROM stanchion_catalog.locale_synonyms WHERE locale = $1",
-};
-const SAVE: ByLanguage = ByLanguage {
-    name: "synonyms_save",
-    original: "INSERT INTO stanchion_catalog.synonyms AS s (id, version, phrases) VALUES (1, 1, $1)
-        ON CONFLICT (id) DO UPDATE SET version = s.version + 1, phrases = excluded.phrases RETURNING version",
-    in_locale: "INSERT INTO stanchion_catalog.locale_synonyms AS s (locale, version, phrases) VALUES ($1, 1, $2)
-        ON CONFLICT (locale) DO UPDATE SET version = s.version + 1, phrases = excluded.phrases RETURNING version",
-};
+const READ: &str = "SELECT version, phrases FROM stanchion_catalog.synonyms WHERE locale = $1";
+const SAVE: &str = "INSERT INTO stanchion_catalog.synonyms AS s (locale, version, phrases) VALUES ($1, 1, $2)
+    ON CONFLICT (locale) DO UPDATE SET version = s.version + 1, phrases = excluded.phrases RETURNING version";
 
 /// The synonyms as a merchant has written them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -39,7 +30,7 @@ impl Catalog {
         &self,
         locale: Option<&LanguageTag>,
     ) -> Result<StoredSynonyms, StoreError> {
-        let query = READ.query(locale);
+        let query = Query::new("synonyms_read", READ).bind(locale_key(locale));
         let mut rows = query.read(&self.store, read_synonyms).await?;
         Ok(rows.pop().unwrap_or_default())
     }
@@ -57,7 +48,9 @@ impl Catalog {
     ) -> Result<i64, CatalogError> {
         let mut tx = self.store.begin().await?;
         // Writing before comparing locks the row, even if it did not exist.
-        let save = SAVE.query(locale).bind(json(groups));
+        let save = Query::new("synonyms_save", SAVE)
+            .bind(locale_key(locale))
+            .bind(json(groups));
         let version: i64 = save.run_in(&mut tx, |row| row.get("version")).await?[0];
         if required_version.is_some_and(|required| required != version - 1) {
             tx.rollback().await?;

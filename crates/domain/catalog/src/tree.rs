@@ -11,11 +11,12 @@ use stanchion_kernel::{Timestamp, json};
 use stanchion_store::feed::{Change, Kind};
 use unicode_normalization::char::is_combining_mark;
 
+use crate::edit::unknown;
 use crate::model::check_texts::{TextOwner, check_translations, translated_bytes};
 use crate::model::limits::{MAX_CATEGORY, MAX_CATEGORY_DESCRIPTION, MAX_SEO_DESCRIPTION};
 use crate::model::{
-    Category, CategoryEdit, CategoryInput, FieldError, SavedCategory, Translations, check_line,
-    check_text, reject,
+    Category, CategoryEdit, CategoryInput, CategoryRule, FieldError, SavedCategory, Translations,
+    check_line, check_text, reject,
 };
 use crate::{CATEGORY_TOPIC, CatalogError, SAME_BREADCRUMBS, Write};
 
@@ -142,16 +143,11 @@ impl Tree {
             (None, CategoryEdit::Patch(_)) => return Err(CatalogError::NotFound),
         };
         let (CategoryEdit::Put(patch) | CategoryEdit::Patch(patch)) = edit;
-        // A rule is replaced as a whole. Merging it with the old lists would publish other products
-        // than its preview has shown.
-        if patch.get("rule").is_some() {
-            document["rule"] = Value::Null;
-        }
-        json_patch::merge(&mut document, patch);
+        merge(&mut document, patch)?;
         let mut errors = Vec::new();
         check_line(&mut errors, "/key", key, MAX_CATEGORY);
-        let sent_key = document.get("key").map(Value::as_str);
-        if sent_key.is_some_and(|sent| sent != Some(key)) {
+        let sent_key = document.get("key").filter(|sent| !sent.is_null());
+        if sent_key.is_some_and(|sent| sent != key) {
             reject(&mut errors, "/key", "cannot be changed; set `name`");
         }
         let document = json::without(document, &["key", "created_at", "translations"]);
@@ -232,10 +228,7 @@ impl Tree {
         if let Some(summary) = &new.seo_description {
             check_line(errors, "/seo_description", summary, MAX_SEO_DESCRIPTION);
         }
-        // A stored rule can have a later release's conditions, which must not block other edits.
-        let stored = self.get(&new.key).and_then(|old| old.rule.as_ref());
         if let Some(rule) = &new.rule
-            && Some(rule) != stored
             && let Err(invalid) = rule.parse()
         {
             errors.extend(invalid);
@@ -344,6 +337,24 @@ impl Tree {
         }
         slug
     }
+}
+
+/// Applies a JSON Merge Patch to the document of a category.
+fn merge(document: &mut Value, patch: &Value) -> Result<(), FieldError> {
+    // A rule is replaced as a whole. Merging it with the old lists would publish other products
+    // than its preview has shown.
+    if patch.get("rule").is_some() {
+        document["rule"] = Value::Null;
+    }
+    json_patch::merge(document, patch);
+    if let Value::Object(sent) = patch {
+        unknown::reject_view(sent)?;
+        unknown::restore_nulls::<CategoryInput>(document, sent);
+    }
+    if let Value::Object(sent) = &patch["rule"] {
+        unknown::restore_nulls::<CategoryRule>(&mut document["rule"], sent);
+    }
+    Ok(())
 }
 
 fn note_position(last_positions: &mut HashMap<Option<String>, i64>, category: &Category) {

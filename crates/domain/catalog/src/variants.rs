@@ -19,12 +19,13 @@ use crate::{
     Status, VariantQuery,
 };
 
-/// Query for the SKUs of variants that do not track their stock, as a subquery on SQLite.
+/// Query for the SKUs of variants that do not track their stock, as a subquery on SQLite. A bundle
+/// is not among them, because its components decide.
 pub const UNTRACKED_SQLITE: &str =
-    "SELECT sku FROM stanchion_catalog_variants WHERE NOT track_stock";
+    "SELECT sku FROM stanchion_catalog_variants WHERE NOT track_stock AND components IS NULL";
 /// [`UNTRACKED_SQLITE`] for PostgreSQL.
 pub const UNTRACKED_POSTGRES: &str =
-    "SELECT sku FROM stanchion_catalog.variants WHERE NOT track_stock";
+    "SELECT sku FROM stanchion_catalog.variants WHERE NOT track_stock AND components IS NULL";
 
 /// Completes `find.sql` with a condition.
 macro_rules! find {

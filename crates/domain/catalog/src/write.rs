@@ -511,6 +511,9 @@ impl ProductInput {
         let stored = by_id(current);
         self.follow_renamed_components(&stored);
         self.check_variants(&mut errors, current, &stored);
+        if let Some(product) = current {
+            self.check_hidden_images(&mut errors, product);
+        }
         if errors.is_empty() {
             self.fill_positions();
             self.check_option_names(&mut errors);
@@ -552,6 +555,36 @@ impl ProductInput {
             errors.extend(found.into_iter().map(|error| error.within(parent)));
             if errors.len() >= MAX_ERRORS {
                 return;
+            }
+        }
+    }
+
+    /// Rejects the removal of a disabled variant that is the last to hide an image, because
+    /// shoppers see every image that belongs to no variant.
+    fn check_hidden_images(&self, errors: &mut Vec<FieldError>, current: &Product) {
+        if current.images.is_empty() {
+            return;
+        }
+        let kept: HashSet<Uuid> = self.variants.iter().filter_map(|new| new.id).collect();
+        let enabled = current.variants.iter().filter(|old| old.fields.enabled);
+        // The images that are public already, that still have a variant, or that have their error.
+        let mut settled: HashSet<&Uuid> = enabled
+            .flat_map(|old| &old.fields.image_ids)
+            .chain(self.variants.iter().flat_map(|new| &new.fields.image_ids))
+            .collect();
+        let removed = current
+            .variants
+            .iter()
+            .filter(|old| !kept.contains(&old.id));
+        for VariantFields { sku, image_ids, .. } in removed.map(|old| &old.fields) {
+            for image in image_ids {
+                if settled.insert(image) && errors.len() < MAX_ERRORS {
+                    let message = format!(
+                        "must keep the disabled variant `{sku}`, which hides the image {image}: \
+                         delete that image, or take it off the variant to publish it"
+                    );
+                    reject(errors, "/variants", &message);
+                }
             }
         }
     }

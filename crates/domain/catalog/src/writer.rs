@@ -46,10 +46,10 @@ impl Catalog {
     ///
     /// # Errors
     /// [`CatalogError::SkuTaken`], [`CatalogError::SlugTaken`],
-    /// [`CatalogError::TooManyCategories`], or [`CatalogError::Invalid`] for the currency. An error
-    /// fails all writes, and the caller must roll `tx` back. If a concurrent transaction takes a
-    /// slug or a SKU first, a write in `tx` fails with [`StoreError::Conflict`], and one without it
-    /// is retried.
+    /// [`CatalogError::TooManyCategories`], [`CatalogError::ActionUndone`], or
+    /// [`CatalogError::Invalid`] for the currency. An error fails all writes, and the caller must
+    /// roll `tx` back. If a concurrent transaction takes a slug or a SKU first, a write in `tx`
+    /// fails with [`StoreError::Conflict`], and one without it is retried.
     pub async fn write(
         &self,
         tx: Option<&mut Tx>,

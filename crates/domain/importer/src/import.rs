@@ -74,6 +74,8 @@ pub struct ImportOptions {
     pub complete: bool,
     /// Whether what a complete file lacks is taken off sale.
     pub withdraw: bool,
+    /// Whether a future or past sale may end a running one.
+    pub force: bool,
 }
 
 impl ImportOptions {
@@ -403,7 +405,9 @@ impl Importer {
             cause,
         };
         let file = written.and_then(|()| read?).map_err(failed)?;
-        let missing = missing::find(&run, &summary, file.as_ref()).await;
+        let missing = missing::find(&run, &summary, file.as_ref())
+            .await
+            .map_err(failed)?;
         Ok(ImportReport {
             summary,
             warnings: writer.warnings.to_vec(),

@@ -6,12 +6,11 @@
 //! import loads it again and asks for a new plan.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::Arc;
 
 use stanchion_catalog::{Markets, Product, ProductInput};
 use stanchion_kernel::{Timestamp, Uuid};
 
-use crate::{BadLine, ImportTarget, StatedStock};
+use crate::{BadLine, StatedStock};
 
 /// What a file says about one product.
 pub(crate) trait Draft: Send + Sync + 'static {
@@ -47,7 +46,6 @@ pub(crate) struct Context {
     /// The tags of the shop's locales.
     pub locales: BTreeSet<String>,
     pub now: Timestamp,
-    pub target: Arc<dyn ImportTarget>,
 }
 
 /// Stored products, including unreadable ones, which would otherwise be created a second time.

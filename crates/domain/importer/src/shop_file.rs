@@ -6,6 +6,7 @@ mod draft;
 mod edit;
 mod index;
 mod inventory;
+mod large_descriptions;
 mod mapping;
 mod markets;
 mod matching;

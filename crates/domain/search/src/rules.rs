@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
+use crate::markets::Market;
 use crate::model::{FilterValue, NumberRange, SearchError};
 use crate::schema::{FIELDS, Tag, fold_value};
 use crate::snapshot::{Docs, Snapshot};
@@ -74,6 +75,11 @@ impl Condition {
         }
     }
 
+    /// Whether a variant can meet it in a market, but not in the shop.
+    fn depends_on_market(&self) -> bool {
+        matches!(self, Self::HasImage(_) | Self::OnSale(_))
+    }
+
     /// Whether it is tested on one variant after another, instead of being looked up.
     fn needs_scan(&self) -> bool {
         !matches!(self, Self::Has(_) | Self::HasImage(_) | Self::OnSale(_))
@@ -81,6 +87,51 @@ impl Condition {
 }
 
 impl Snapshot {
+    /// Lists the categories whose rule matches a variant with this status, in the shop or in one of
+    /// the markets. It evaluates every rule, so call it on a thread that may block.
+    ///
+    /// # Errors
+    /// If the index is damaged.
+    pub fn matching_rules(
+        &self,
+        status: &str,
+        markets: &[Market],
+    ) -> Result<BTreeSet<String>, SearchError> {
+        let visible = self.with_statuses(&[status.to_owned()]);
+        let mut matching = BTreeSet::new();
+        for category in self.rules.keys() {
+            if self.adds_any(category, &visible)? {
+                matching.insert(category.clone());
+            }
+        }
+        for market in markets {
+            let open: Vec<_> = self
+                .rules
+                .iter()
+                .filter(|(category, _)| !matching.contains(*category))
+                .filter(|(_, rule)| rule.conditions().any(Condition::depends_on_market))
+                .map(|(category, _)| category)
+                .collect();
+            if open.is_empty() {
+                break;
+            }
+            let index = self.in_market(market)?;
+            let for_sale = index.in_market_set(|market| &market.for_sale, true, visible.clone());
+            for category in open {
+                if index.adds_any(category, &for_sale)? {
+                    matching.insert(category.clone());
+                }
+            }
+        }
+        Ok(matching)
+    }
+
+    /// Whether a category has a rule that adds one of these documents.
+    fn adds_any(&self, category: &str, docs: &Docs) -> Result<bool, SearchError> {
+        let added = self.added_by_rule(category)?;
+        Ok(added.is_some_and(|added| !added.is_disjoint(docs)))
+    }
+
     /// Finds the documents that a category's rule adds, including deleted ones; `None` if it has no
     /// rule.
     ///

@@ -235,8 +235,8 @@ impl Snapshot {
         })
     }
 
-    /// Finds the documents in one of the query's categories. One with a rule is never unmatched,
-    /// and its rule's values stay private.
+    /// Finds the documents in one of the query's categories. One is unmatched if no visible product
+    /// is assigned to it or meets its rule. The rule's values stay private.
     fn in_any_category(
         &self,
         query: &Query,
@@ -248,9 +248,11 @@ impl Snapshot {
         let mut docs = self.none();
         for key in &query.categories {
             let assigned = self.in_category(key)?;
+            let mut is_empty = assigned.is_disjoint(&visible);
             if !query.ignores_category_rules
                 && let Some(added) = self.added_by_rule(key)?
             {
+                is_empty &= added.is_disjoint(&visible);
                 match &query.public_status {
                     Some(status) if !query.includes_weak_matches => {
                         let public = self.with_statuses(std::slice::from_ref(status));
@@ -258,7 +260,8 @@ impl Snapshot {
                     }
                     _ => docs.union_with(&added),
                 }
-            } else if assigned.is_disjoint(&visible) {
+            }
+            if is_empty {
                 unmatched.insert(FilterValue::Category(key.clone()));
             }
             docs.union_with(&assigned);

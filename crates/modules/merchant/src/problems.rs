@@ -10,6 +10,7 @@ problem_sets! {
         ProblemKind::INVALID_JSON, ShopProblem::SKU_TAKEN, ShopProblem::SLUG_TAKEN, ProblemKind::IDEMPOTENCY_IN_PROGRESS,
         ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_KEY_REUSED,
         ShopProblem::OPTIONS_TAKEN, ShopProblem::BUNDLE_CONFLICT, ShopProblem::STOCK_CHANGED, ShopProblem::UNKNOWN_LOCATION,
+        ShopProblem::ACTION_UNDONE,
     ];
     /// Problems of updating a product or a variant.
     ChangeProblems = [
@@ -17,7 +18,7 @@ problem_sets! {
         ShopProblem::TOO_MANY_VARIANTS, ProblemKind::PRECONDITION_FAILED, ProblemKind::PAYLOAD_TOO_LARGE,
         ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION, ProblemKind::PRECONDITION_REQUIRED, ShopProblem::PRODUCT_UNREADABLE,
         ShopProblem::STOCK_CHANGED, ShopProblem::STOCK_RESERVED, ShopProblem::STOCK_UNSHIPPED, ShopProblem::BUNDLE_CONFLICT,
-        ShopProblem::UNKNOWN_LOCATION,
+        ShopProblem::UNKNOWN_LOCATION, ShopProblem::ACTION_UNDONE, ShopProblem::SALE_RUNNING,
     ];
     /// Problems of deleting a variant.
     DeleteVariantProblems = [
@@ -38,7 +39,8 @@ problem_sets! {
     /// Problems of starting a bulk change or an undo.
     StartActionProblems = [
         ProblemKind::INVALID_JSON, ShopProblem::ACTION_RUNNING, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
-        ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_IN_PROGRESS, ProblemKind::IDEMPOTENCY_KEY_REUSED,
+        ProblemKind::VALIDATION, ProblemKind::IDEMPOTENCY_IN_PROGRESS, ProblemKind::IDEMPOTENCY_KEY_REUSED, ProblemKind::ALREADY_APPLIED,
+        ShopProblem::STOCK_CHOICE_REQUIRED,
     ];
     /// Problems of setting the shop's currency.
     PutShopProblems = [
@@ -67,7 +69,10 @@ problem_sets! {
     /// Problems of deleting a category.
     DeleteCategoryProblems = [ProblemKind::NOT_FOUND, ShopProblem::CATEGORY_IN_USE];
     /// Problems of an upload of translations as a whole.
-    TranslateProblems = [ProblemKind::INVALID_JSON, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION];
+    TranslateProblems = [
+        ProblemKind::INVALID_JSON, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE, ProblemKind::VALIDATION,
+        ShopProblem::ACTION_UNDONE,
+    ];
     /// Problems of an import as a whole.
-    ImportProblems = [ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE];
+    ImportProblems = [ShopProblem::ACTION_UNDONE, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE];
 }

@@ -2,6 +2,7 @@
 
 pub(crate) mod actions;
 mod categories;
+mod cleared_stock;
 mod deletions;
 pub(crate) mod import;
 pub(crate) mod save;

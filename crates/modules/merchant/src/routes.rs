@@ -6,7 +6,6 @@ mod categories;
 mod locales;
 mod markets;
 mod products;
-pub(crate) mod response_shapes;
 mod shop;
 mod translations;
 mod variants;
@@ -38,8 +37,7 @@ pub(crate) fn all() -> Vec<Route<Arc<Merchant>>> {
 fn of_products() -> Vec<Route<Arc<Merchant>>> {
     vec![
         Route::new(routes!(products::create::create_product), EDIT, Writes),
-        Route::new(routes!(products::update::put_product), EDIT, Writes)
-            .accepts_response(response_shapes::PRODUCT.clone()),
+        Route::new(routes!(products::update::put_product), EDIT, Writes),
         Route::new(routes!(products::update::update_product), EDIT, Writes),
         Route::new(routes!(products::delete::delete_product), EDIT, Writes),
         Route::new(routes!(catalog::import::import_catalog), EDIT, Bulk)
@@ -59,11 +57,10 @@ fn of_prices() -> Vec<Route<Arc<Merchant>>> {
     vec![
         Route::new(routes!(variants::prices::list_price_changes), EDIT, Lists),
         Route::new(routes!(shop::get_shop), READ, Reads),
-        Route::new(routes!(shop::put_shop), EDIT, Writes).accepts_response(response_shapes::shop()),
+        Route::new(routes!(shop::put_shop), EDIT, Writes),
         Route::new(routes!(markets::list_markets), READ, Reads).kind(RouteKind::Light),
         Route::new(routes!(markets::get_market), EDIT, Reads),
-        Route::new(routes!(markets::put_market), EDIT, Writes)
-            .accepts_response(response_shapes::market()),
+        Route::new(routes!(markets::put_market), EDIT, Writes),
     ]
 }
 
@@ -71,8 +68,7 @@ fn of_languages() -> Vec<Route<Arc<Merchant>>> {
     vec![
         Route::new(routes!(locales::list_locales), READ, Reads),
         Route::new(routes!(locales::get_locale), EDIT, Reads),
-        Route::new(routes!(locales::put_locale), EDIT, Writes)
-            .accepts_response(response_shapes::locale()),
+        Route::new(routes!(locales::put_locale), EDIT, Writes),
     ]
 }
 
@@ -104,8 +100,7 @@ fn of_history() -> Vec<Route<Arc<Merchant>>> {
 
 fn of_categories() -> Vec<Route<Arc<Merchant>>> {
     vec![
-        Route::new(routes!(categories::put_category), EDIT, Writes)
-            .accepts_response(response_shapes::category()),
+        Route::new(routes!(categories::put_category), EDIT, Writes),
         Route::new(routes!(categories::update_category), EDIT, Writes),
         Route::new(routes!(categories::delete_category), EDIT, Writes),
     ]
@@ -114,8 +109,7 @@ fn of_categories() -> Vec<Route<Arc<Merchant>>> {
 fn of_variants() -> Vec<Route<Arc<Merchant>>> {
     vec![
         Route::new(routes!(variants::update::update_variant), EDIT, Writes),
-        Route::new(routes!(variants::update::put_variant), EDIT, Writes)
-            .accepts_response(response_shapes::variant()),
+        Route::new(routes!(variants::update::put_variant), EDIT, Writes),
         Route::new(routes!(variants::update::delete_variant), EDIT, Writes),
     ]
 }

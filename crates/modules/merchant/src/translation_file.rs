@@ -63,6 +63,7 @@ pub(crate) fn read(file: impl Read + Seek) -> Result<Vec<(u32, TranslationInput)
                 locale,
                 translation,
                 version,
+                ..TranslationInput::default()
             };
             if !input.is_blank() {
                 rows.push((number, input));

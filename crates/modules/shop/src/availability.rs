@@ -137,7 +137,21 @@ impl Supply {
         if location.is_some_and(|location| !location.sellable) {
             return Availability::SoldOut;
         }
-        self.worst(&variant.sku, variant.track_stock, |row, each| {
+        self.level(&variant.sku, variant.track_stock, quantity, location)
+    }
+
+    /// Returns the worst level of the rows that this quantity draws on.
+    fn level(
+        &self,
+        sku: &str,
+        track_stock: bool,
+        quantity: i64,
+        location: Option<&Location>,
+    ) -> Availability {
+        if self.has_archived_component(sku) {
+            return Availability::SoldOut;
+        }
+        let levels = self.counted_parts(sku, track_stock).map(|(row, each)| {
             let Some(row) = row else {
                 return Availability::SoldOut;
             };
@@ -155,7 +169,8 @@ impl Supply {
             } else {
                 Availability::InStock
             }
-        })
+        });
+        levels.min().unwrap_or(Availability::InStock)
     }
 
     /// Returns the largest quantity that a new cart could hold; `None` if there is no limit.
@@ -187,10 +202,10 @@ impl Supply {
         latest
     }
 
-    /// Like [`Supply::exact`], but as if a bundle needed one unit of each component. It changes
-    /// only when the feed announces a level, so that the cache and the search index can keep it.
+    /// Like [`Supply::exact`], for a caller that has only these fields. The feed announces each
+    /// change of it, so the cache and the search index can keep it.
     pub fn announced(&self, sku: &str, track_stock: bool) -> Availability {
-        self.worst(sku, track_stock, |row, _| Availability::of(row))
+        self.level(sku, track_stock, 1, None)
     }
 
     /// Returns the number of complete bundles that the available units make up: 0 if a component is
@@ -206,21 +221,6 @@ impl Supply {
                 / component.quantity.max(1)
         };
         self.counted_components(sku).map(bundles).min()
-    }
-
-    fn worst(
-        &self,
-        sku: &str,
-        track_stock: bool,
-        level: impl Fn(Option<&StockRow>, i64) -> Availability,
-    ) -> Availability {
-        if self.has_archived_component(sku) {
-            return Availability::SoldOut;
-        }
-        self.counted_parts(sku, track_stock)
-            .map(|(row, each)| level(row, each))
-            .min()
-            .unwrap_or(Availability::InStock)
     }
 
     /// Lists the rows that one unit of a variant draws on, each with its quantity: the variant's

@@ -114,11 +114,7 @@ pub struct CategoryQuery {
     pub details: bool,
 }
 
-impl QueryParameters for CategoryQuery {
-    fn ignores(name: &str) -> bool {
-        name != "details"
-    }
-}
+impl QueryParameters for CategoryQuery {}
 
 impl CategoryQuery {
     /// Rejects `details` unless the caller is an editor, because a rule can name unreleased goods.

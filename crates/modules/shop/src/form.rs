@@ -14,10 +14,10 @@ use stanchion_web::problem::{Problem, ProblemKind};
 /// Content of a file as a stream.
 pub type FileBytes = BoxStream<'static, Result<Bytes, Problem>>;
 
-/// Maximum size of all fields except the files, and of the headers of a part.
+/// Maximum size of everything around the files, such as the headers of a part.
 const FORM_BYTES: u64 = 64 << 10;
-/// Size that each of these fields counts in addition to its content, which bounds their number.
-const FIELD_BYTES: u64 = 64;
+/// Maximum number of file inputs that were left empty.
+const MAX_EMPTY_PARTS: u32 = 1_000;
 /// Name of the form fields with files.
 const PART: &str = "file";
 
@@ -27,7 +27,7 @@ pub struct Form {
     /// Set whenever the parser returns data.
     has_progress: Arc<AtomicBool>,
     has_file: bool,
-    field_bytes: u64,
+    empty_parts: u32,
     max_bytes: u64,
 }
 
@@ -46,24 +46,25 @@ impl Form {
             parts: Multipart::with_constraints(chunks, boundary, constraints),
             has_progress,
             has_file: false,
-            field_bytes: 0,
+            empty_parts: 0,
             max_bytes,
         })
     }
 
-    /// Whether a field that is not a file has been skipped.
-    pub fn has_other_fields(&self) -> bool {
-        self.field_bytes > 0
-    }
-
     /// Returns the content of the next field `file`. The previous one must be read and dropped. A
-    /// form without any is an error.
+    /// form without any is an error, and so is any other field, which may be an option such as
+    /// `dry_run`.
     pub async fn next_file(&mut self) -> Result<Option<FileBytes>, Problem> {
         let max_bytes = self.max_bytes;
         let problem = move |error| form_problem(error, max_bytes);
         while let Some(part) = self.parts.next_field().await.map_err(problem)? {
+            if part.name() != Some(PART) {
+                return Err(malformed(
+                    "each part of the form must be named `file`; options belong in the query",
+                ));
+            }
             // A browser sends an empty name for an input without a chosen file.
-            let is_file = part.name() == Some(PART) && part.file_name() != Some("");
+            let is_file = part.file_name() != Some("");
             let has_progress = Arc::clone(&self.has_progress);
             has_progress.store(true, Ordering::Release);
             let bytes = part.inspect(move |_| has_progress.store(true, Ordering::Release));
@@ -72,13 +73,15 @@ impl Form {
                 self.has_file = true;
                 return Ok(Some(bytes));
             }
-            self.field_bytes += FIELD_BYTES;
-            while self.field_bytes <= FORM_BYTES
-                && let Some(chunk) = bytes.try_next().await?
-            {
-                self.field_bytes += chunk.len() as u64;
+            while let Some(chunk) = bytes.try_next().await? {
+                if !chunk.is_empty() {
+                    return Err(malformed(
+                        "a `file` part has content, but an empty file name",
+                    ));
+                }
             }
-            if self.field_bytes > FORM_BYTES {
+            self.empty_parts += 1;
+            if self.empty_parts > MAX_EMPTY_PARTS {
                 return Err(too_much_text());
             }
         }
@@ -192,13 +195,18 @@ mod tests {
         [head.as_bytes(), content, b"\r\n"].concat()
     }
 
+    /// Returns what a browser sends for a file input without a chosen file, but with this content.
+    fn unnamed_file(content: &[u8]) -> Vec<u8> {
+        let head =
+            "--border\r\ncontent-disposition: form-data; name=\"file\"; filename=\"\"\r\n\r\n";
+        [head.as_bytes(), content, b"\r\n"].concat()
+    }
+
     #[tokio::test]
-    async fn an_image_after_small_fields_is_found_with_any_chunk_size() {
+    async fn an_image_after_empty_inputs_is_found_with_any_chunk_size() {
         let image: Vec<u8> = (0..300_000_u32).map(|n| (n % 251) as u8).collect();
-        let title = part("title", &[b'a'; 40_000]);
         let whole = [
-            title,
-            part("tag", b"a").repeat(9),
+            unnamed_file(b"").repeat(500),
             part("file", &image),
             b"--border--\r\n".to_vec(),
         ]
@@ -231,10 +239,16 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn large_fields_before_the_image_are_rejected() {
-        let title = part("title", &[b'a'; 200_000]);
-        let whole = [title, part("file", b"an image")].concat();
-        let (found, _) = found(&whole, 16 << 10).await;
-        assert_eq!(found, Err(ProblemKind::BAD_REQUEST));
+    async fn other_parts_before_the_image_are_rejected() {
+        for other in [
+            part("alt", b"A lamp"),
+            unnamed_file(b"another image"),
+            unnamed_file(b"").repeat(1_001),
+        ] {
+            let end = b"--border--\r\n".to_vec();
+            let whole = [other, part("file", b"an image"), end].concat();
+            let (found, _) = found(&whole, 16 << 10).await;
+            assert_eq!(found, Err(ProblemKind::BAD_REQUEST));
+        }
     }
 }

@@ -65,8 +65,14 @@ problem_kinds! {
     UNKNOWN_MARKET = "unknown-market", BAD_REQUEST, "Unknown market";
     /// A live market's `rate` would be removed, or change by more than 20 %.
     RATE_CHANGE_TOO_LARGE = "rate-change-too-large", CONFLICT, "Rate change too large";
+    /// A future or past sale would end a running one; `prices` lists those that would rise.
+    SALE_RUNNING = "sale-running", CONFLICT, "Another sale is running";
     /// A bulk change or an undo must finish first.
     ACTION_RUNNING = "action-running", CONFLICT, "Action still running";
+    /// The import or the save was stopped, because its action is being undone.
+    ACTION_UNDONE = "action-undone", CONFLICT, "Action was undone";
+    /// The action has changed stock, so its undo needs `stock`.
+    STOCK_CHOICE_REQUIRED = "stock-choice-required", CONFLICT, "Undo must decide on the stock";
     /// The change feed no longer has all changes since the cursor.
     CURSOR_EXPIRED = "cursor-expired", GONE, "Cursor expired";
     /// The image is damaged, too large, or in an unsupported format.
@@ -82,6 +88,8 @@ problem_kinds! {
     MORE_THAN_SHIPPED = "more-than-shipped", UNPROCESSABLE_ENTITY, "Quantity exceeds the shipped units";
     /// The request names more units than the reservation has for it; `lines` lists them.
     MORE_THAN_RESERVED = "more-than-reserved", UNPROCESSABLE_ENTITY, "Quantity exceeds the reservation";
+    /// A SKU fits several lines of an order; `lines` lists their `ordered_as` for each such SKU.
+    AMBIGUOUS_SKU = "ambiguous-sku", UNPROCESSABLE_ENTITY, "SKU fits several lines";
     /// The server has no search index.
     SEARCH_DISABLED = "search-disabled", NOT_IMPLEMENTED, "Search disabled";
 }
@@ -92,7 +100,7 @@ problem_sets! {
     PageProblems = [ProblemKind::INVALID_CURSOR];
     /// Problems of getting or exporting products.
     ReadProblems = [ShopProblem::PRODUCT_UNREADABLE];
-    /// Problems of changing an image or a category.
+    /// Problems of changing a category.
     EditProblems = [
         ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
         ProblemKind::VALIDATION,
@@ -196,6 +204,7 @@ fn from_objects(error: ObjectsError) -> Problem {
             // The name of the bucket or directory is only for the log.
             Problem::new(ProblemKind::UNAVAILABLE).detail(match error {
                 ObjectsError::NoStore(_) => "the object store in `media.store` does not exist",
+                ObjectsError::OtherStore => "the object store in this server's `media.store` does not have the shop's images",
                 _ => "the object store is unavailable",
             })
         }
@@ -217,6 +226,9 @@ pub fn from_catalog(error: &CatalogError) -> Problem {
                 .detail(error.to_string())
                 .with("rate", rate.to_string())
         }
+        CatalogError::EndsRunningSale(prices) => Problem::new(ShopProblem::SALE_RUNNING)
+            .detail(error.to_string())
+            .with("prices", json!(prices)),
         CatalogError::SynonymsChanged | CatalogError::VersionChanged(_) => {
             Problem::new(ProblemKind::PRECONDITION_FAILED).detail(error.to_string())
         }
@@ -253,6 +265,12 @@ pub fn from_catalog(error: &CatalogError) -> Problem {
             .detail(error.to_string())
             .with("currency", currency.clone()),
         CatalogError::ActionRunning(why) => Problem::new(ShopProblem::ACTION_RUNNING).detail(*why),
+        CatalogError::ActionUndone => {
+            Problem::new(ShopProblem::ACTION_UNDONE).detail(error.to_string())
+        }
+        CatalogError::StockChoiceRequired => {
+            Problem::new(ShopProblem::STOCK_CHOICE_REQUIRED).detail(error.to_string())
+        }
         CatalogError::InvalidCursor => Problem::new(ProblemKind::INVALID_CURSOR),
         CatalogError::InvalidQuery(why) => {
             Problem::new(ProblemKind::BAD_REQUEST).detail(why.clone())
@@ -339,7 +357,12 @@ fn refused(refusal: &Refusal) -> Problem {
         Refusal::UnknownLocations { codes } => {
             because(ShopProblem::UNKNOWN_LOCATION).with("locations", codes.clone())
         }
-        Refusal::TooManyUnits { .. } | Refusal::TooManySkus => Problem::invalid("/lines", refusal),
+        Refusal::TooManyUnits { .. } | Refusal::TooManySkus | Refusal::NotAnOrder => {
+            Problem::invalid("/lines", refusal)
+        }
+        Refusal::AmbiguousSku { lines } => {
+            because(ShopProblem::AMBIGUOUS_SKU).with("lines", json!(lines))
+        }
         Refusal::UnsellableLocations { codes } => {
             because(ShopProblem::UNSELLABLE_LOCATION).with("locations", codes.clone())
         }
@@ -382,6 +405,7 @@ fn refused(refusal: &Refusal) -> Problem {
         Refusal::OutOfBounds { current, location } => because(ShopProblem::STOCK_OUT_OF_BOUNDS)
             .with("location", location.clone())
             .with("on_hand", current.on_hand_at(location)),
+        Refusal::AlreadyApplied => because(ProblemKind::ALREADY_APPLIED),
         Refusal::KeyReused => Problem::new(ProblemKind::IDEMPOTENCY_KEY_REUSED),
         other => {
             tracing::error!(refusal = %other, "a stock change was refused for an unexpected reason");

@@ -7,6 +7,7 @@ mod tables;
 mod views;
 mod written;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -165,6 +166,8 @@ pub enum ListKey {
     Categories {
         /// Whether the list contains those without active products.
         all: bool,
+        /// The categories that are listed because of what their rules match.
+        filled_by_rules: Arc<BTreeSet<String>>,
         /// Whether it contains their rules.
         details: bool,
         /// With `locale`: the tags of the locales that its texts come from, best first.

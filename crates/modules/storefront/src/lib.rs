@@ -13,7 +13,6 @@ pub use catalog_cache::{
     CachedList, CachedProduct, CatalogCache, Freshness, ListKey, Written, json,
 };
 pub use module::Storefront;
-pub use page::ProductPage;
-pub use routes::{CacheHeaders, JSON, PRIVATE, VariantItem, with_status};
+pub use routes::{CacheHeaders, JSON, PRIVATE, with_status};
 pub use search::Search;
 pub use stanchion_cache::{Cached, InvalidAddress, Redis, RedisAddress, RedisConfig, Source};

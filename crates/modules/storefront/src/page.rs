@@ -50,7 +50,7 @@ impl Reader {
 
 /// A product with everything that its page shows.
 #[derive(Serialize, Deserialize, ToSchema)]
-pub struct ProductPage {
+pub(crate) struct ProductPage {
     #[serde(flatten)]
     details: ProductDetails,
     /// Best availability of any enabled variant.
@@ -66,7 +66,8 @@ pub struct ProductPage {
 pub(crate) struct PageVariant {
     #[serde(flatten)]
     variant: VariantView,
-    /// Stock level. A bundle has the worst level of its components.
+    /// Stock level. A bundle has the worst level of its components, given the units that it needs
+    /// of each.
     availability: Availability,
     /// With `details=true` and the scope `stock:read`: the sellable locations that have units.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -21,7 +21,6 @@ use utoipa_axum::routes;
 
 use crate::Storefront;
 pub use caching::{CacheHeaders, JSON, PRIVATE, with_status};
-pub use variants::get::VariantItem;
 
 pub(crate) fn all() -> Vec<Route<Arc<Storefront>>> {
     [
@@ -73,8 +72,7 @@ fn of_search_tuning() -> Vec<Route<Arc<Storefront>>> {
         Route::new(routes!(search::misses::list_search_misses), EDIT, Lists),
         Route::new(routes!(search::misses::delete_search_miss), EDIT, Writes),
         Route::new(routes!(search::synonyms::get_synonyms), EDIT, Reads),
-        Route::new(routes!(search::synonyms::put_synonyms), EDIT, Writes)
-            .accepts_response(search::synonyms::response_shape()),
+        Route::new(routes!(search::synonyms::put_synonyms), EDIT, Writes),
     ]
 }
 

@@ -5,6 +5,7 @@ mod bundles;
 mod categories;
 mod choice;
 mod documents;
+mod filled;
 mod indexer;
 mod live;
 mod locales;
@@ -30,12 +31,14 @@ use stanchion_store::Cursors;
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::{once, unknown};
 use stanchion_web::problem::{Problem, ProblemKind};
+use tokio::sync::Mutex;
 
 use self::categories::Categories;
 pub(crate) use self::categories::{category_name, category_translation};
 use self::choice::Choice;
 pub(crate) use self::choice::Latest;
 pub(crate) use self::documents::{DISABLED, SearchItem};
+use self::filled::Evaluation;
 use self::live::LiveIndex;
 use self::locales::LocaleIndexes;
 use self::misses::Misses;
@@ -103,6 +106,7 @@ struct Inner {
     /// Whether this server has found that no other one has an index.
     is_alone: AtomicBool,
     misses: Misses,
+    rule_evaluation: Arc<Mutex<Option<Evaluation>>>,
 }
 
 /// A state of the index.
@@ -189,6 +193,7 @@ impl Search {
             locales: LocaleIndexes::new(),
             is_alone: AtomicBool::new(false),
             misses: Misses::default(),
+            rule_evaluation: Arc::default(),
         })))
     }
 
@@ -244,7 +249,20 @@ impl Search {
             .map(|market| markets::to_indexed(market, index.currency.clone()));
         let guard = &self.0.shop.host().guard;
         let slot = guard.admit(Class::Searches, caller).await?;
-        let (results, next_cursor) = self.find(&index, query, cursor, slot).await?;
+        let requested = query.categories.clone();
+        let (mut results, next_cursor) = self.find(&index, query, cursor, slot).await?;
+        // A category without results is still public if a rule fills one of its descendants, or
+        // fills it in another market.
+        for category in requested {
+            let key = index.categories.key_of(&category).to_owned();
+            let filter = FilterValue::Category(category);
+            if results.unmatched.contains(&filter)
+                && index.categories.has_rule_within(&key)
+                && self.filled_by_rules(latest).await.contains(&key)
+            {
+                results.unmatched.remove(&filter);
+            }
+        }
         Ok(Found {
             index,
             market,
@@ -298,7 +316,6 @@ impl Search {
                     .collect();
                 let unmatched = requested
                     .into_iter()
-                    .filter(|category| !index.categories.is_always_public(&key_of(category)))
                     .chain(in_rule.unwrap_or_default())
                     .filter(|category| keys.contains(&FilterValue::Category(key_of(category))));
                 results

@@ -1,3 +1,5 @@
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
 use super::{Subject, active, product_with};
@@ -91,7 +93,8 @@ pub(super) async fn a_category_lists_all_products_in_it_and_its_descendants(subj
 pub(super) async fn only_categories_with_active_products_are_visible(subject: Subject) {
     let made = subject.create(product("A", &["A/B", "C/D"])).await;
     put(&subject, "A/Empty", json!({})).await.expect("created");
-    let visible = async || keys_of(subject.catalog.list_categories(false).await);
+    let no_rules = BTreeSet::new();
+    let visible = async || keys_of(subject.catalog.list_categories(false, &no_rules).await);
     assert_eq!(visible().await, ["A", "A/B", "C", "C/D"]);
     let draft = json!({"status": Status::Draft});
     subject.edit(made.id, draft).await.expect("edited");

@@ -79,17 +79,10 @@ pub(super) async fn misses_are_bounded_and_keep_frequent_and_new_texts(subject: 
 
 pub(super) async fn misses_expire(subject: Subject) {
     const AGE: &str = "UPDATE stanchion_catalog.search_misses SET last_counted_at = now() - $1";
-    const AGE_IN_LOCALES: &str =
-        "UPDATE stanchion_catalog.locale_search_misses SET last_counted_at = now() - $1";
     for locale in languages().iter().map(Option::as_ref) {
-        let age = if locale.is_some() {
-            AGE_IN_LOCALES
-        } else {
-            AGE
-        };
         subject.miss(locale, ["couch".to_owned()], 9).await;
         for (days, remaining) in [(29, 1), (31, 0)] {
-            let age = Query::new("age", age).bind_duration(Duration::from_hours(24 * days));
+            let age = Query::new("age", AGE).bind_duration(Duration::from_hours(24 * days));
             age.execute(&subject.store).await.expect("aged");
             subject.miss(locale, [], 1).await;
             let misses = subject

@@ -1,4 +1,4 @@
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use serde_json::json;
 use stanchion_store::query::Query;
@@ -174,7 +174,10 @@ pub(super) async fn a_disabled_variant_is_not_public(subject: Subject) {
         assert_eq!(listed(&subject, VariantQuery::default()).await, ["M", "S"]);
         assert_eq!(is_listed(&[], true).await, !for_sale.is_empty());
         assert!(is_listed(&[], false).await, "editors still find it active");
-        let categories = catalog.list_categories(false).await.expect("a list");
+        let categories = catalog
+            .list_categories(false, &BTreeSet::new())
+            .await
+            .expect("a list");
         assert_eq!(categories.is_empty(), for_sale.is_empty());
         for sku in ["S", "M"] {
             let is_for_sale = for_sale.contains(&sku);

@@ -7,10 +7,10 @@ use serde_json::{Value, json};
 use stanchion_kernel::json::{self, JsonError};
 
 use super::translations::TranslationPatch;
-use super::{EditKind, Object};
+use super::{EditKind, Object, unknown};
 use crate::model::check::{MAX_ERRORS, TOO_MANY_ATTRIBUTES};
 use crate::model::limits::MAX_ATTRIBUTES;
-use crate::model::{FieldError, MarketEntry, ProductFields, Texts, VariantFields, reject};
+use crate::model::{FieldError, MarketEntry, ProductFields, Sale, Texts, VariantFields, reject};
 
 const AMOUNTS: [&str; 3] = ["/regular_price", "/sale/price", "/cost"];
 pub(super) const MINOR_UNITS: &str =
@@ -22,7 +22,7 @@ pub(super) fn of_product(
     kind: EditKind,
     errors: &mut Vec<FieldError>,
 ) -> ProductFields {
-    let mut document = merged(stored, sent, kind, &["slug", "options"]);
+    let mut document = merged::<ProductFields>(stored, sent, kind, &["slug", "options"]);
     discard_other_description(&mut document, sent);
     let placeholders = json!({"name": "-"});
     let fields = read(document, &placeholders, errors);
@@ -44,7 +44,8 @@ pub(super) fn of_variant(
     kind: EditKind,
     errors: &mut Vec<FieldError>,
 ) -> VariantFields {
-    let document = merged(stored, sent, kind, &["position", "image_ids", "markets"]);
+    let lasting = ["position", "image_ids", "markets"];
+    let document = merged::<VariantFields>(stored, sent, kind, &lasting);
     let placeholders = json!({"sku": "-", "regular_price": 0, "sale": {"price": 0}});
     let fields = read(document, &placeholders, errors);
     VariantFields {
@@ -60,7 +61,8 @@ pub(super) fn of_market_entry(
     errors: &mut Vec<FieldError>,
 ) -> MarketEntry {
     let placeholders = json!({"sale": {"price": 0}});
-    read(merged(stored, sent, kind, &[]), &placeholders, errors).unwrap_or_default()
+    let document = merged::<MarketEntry>(stored, sent, kind, &[]);
+    read(document, &placeholders, errors).unwrap_or_default()
 }
 
 pub(super) fn of_translation(
@@ -69,7 +71,7 @@ pub(super) fn of_translation(
     kind: EditKind,
     errors: &mut Vec<FieldError>,
 ) -> TranslationPatch {
-    let mut document = merged(stored, sent, kind, &[]);
+    let mut document = merged::<TranslationPatch>(stored, sent, kind, &[]);
     discard_other_description(&mut document, sent);
     read(document, &Value::Null, errors).unwrap_or_default()
 }
@@ -86,9 +88,9 @@ fn discard_other_description(document: &mut Value, sent: &Object) {
     }
 }
 
-/// Combines the stored fields with those that were sent. A complete line keeps only the stored
-/// fields in `lasting`.
-fn merged(
+/// Combines the stored fields with those that were sent, into a document for `T`. A complete line
+/// keeps only the stored fields in `lasting`.
+fn merged<T: DeserializeOwned>(
     stored: Option<&impl Serialize>,
     sent: &Object,
     kind: EditKind,
@@ -110,7 +112,12 @@ fn merged(
             fields.insert(name.clone(), value.clone());
         }
     }
-    Value::Object(fields)
+    if let (Some(sale), Some(Value::Object(sent))) = (fields.get_mut("sale"), sent.get("sale")) {
+        unknown::restore_nulls::<Sale>(sale, sent);
+    }
+    let mut document = Value::Object(fields);
+    unknown::restore_nulls::<T>(&mut document, sent);
+    document
 }
 
 /// Converts a document. The parser stops at the first error, so each invalid field is repaired and

@@ -1,7 +1,7 @@
 -- Reads the action $1, or up to $2 actions before it. Each comes with its run and one of its
 -- changes.
 SELECT a.id, a.kind AS action_kind, a.author_id, a.author_name, a.created_at, r.task, r.phase, r.total, r.done, r.skipped, r.canceled_by,
-    c.kind, c.product_id, c.category, c.name,
+    r.cancel_reason, c.kind, c.product_id, c.category, c.name,
     CASE WHEN a.kind = 'edit' AND c.kind = 'updated' AND octet_length(c.diff) <= 65536 THEN c.diff ELSE '' END AS diff,
     (SELECT count(*) FROM (
         SELECT DISTINCT product_id FROM stanchion_catalog.changes WHERE action_id = a.id ORDER BY product_id LIMIT 10000

@@ -309,6 +309,9 @@ impl Batch {
             return Ok(());
         };
         write.check_conversions(&self.markets, product.currency())?;
+        if self.task.operation.force != Some(true) {
+            write.check_running_sales(&self.markets, product.currency(), self.now)?;
+        }
         let overwrites_variant = write
             .variants
             .iter()

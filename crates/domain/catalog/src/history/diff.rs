@@ -353,7 +353,7 @@ pub(super) fn category_values(category: Option<&Category>) -> Values {
 /// Hashes a product's values. It leaves out the slug and the links to images, which the server
 /// fills in afterwards.
 ///
-/// The hashes are stored, so a field that a later release adds must change them only if it is set.
+/// The hashes are stored, so a new field must change them only if it is set.
 pub(super) fn fingerprint<'a>(
     fields: &ProductFields,
     variants: impl Iterator<Item = &'a VariantFields>,

@@ -2,6 +2,9 @@
 //!
 //! Only the private original is kept, so the public URLs of a deleted image still end soon. It
 //! returns under a new id, and is rendered again.
+//!
+//! Shoppers see every image that belongs to no variant. So an undo must neither unlink the photo of
+//! a disabled variant, nor bring it back without that variant.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -9,13 +12,15 @@ use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::query::Row;
 use stanchion_store::{Statement, StoreError, Tx};
 
-use super::diff::{IMAGES, listed_image, listed_images};
+use super::diff::{IMAGES, VARIANT, listed_image, listed_images};
 use super::reads::Recorded;
-use super::{FieldDiff, first_id_at};
+use super::{FieldDiff, Planned, SkipReason, first_id_at};
 use crate::retention::{RESTORABLE, RETENTION};
 use crate::row::read_id;
 use crate::sql::{json, statement};
-use crate::{Catalog, Original, Product, StoredImage};
+use crate::{Catalog, Original, Product, ProductInput, StoredImage};
+
+const IMAGE_IDS: &str = "image_ids";
 
 const NAME: &str = "image_deleted";
 static KEEP: Statement = statement(
@@ -52,8 +57,20 @@ pub struct DeletedImage {
     pub alt: Option<String>,
     /// Ids of the variants that it showed.
     pub variants: Vec<Uuid>,
+    /// Whether one of those variants was enabled.
+    #[serde(default)]
+    had_enabled_variant: bool,
     #[serde(skip)]
     is_restored: bool,
+}
+
+impl DeletedImage {
+    /// Whether a product with only these variants would show it, although it may have been hidden.
+    pub fn would_be_exposed(&self, mut variants: impl Iterator<Item = Uuid>) -> bool {
+        !self.had_enabled_variant
+            && !self.variants.is_empty()
+            && !variants.any(|id| self.variants.contains(&id))
+    }
 }
 
 impl Catalog {
@@ -65,6 +82,11 @@ impl Catalog {
         product: &Product,
         image: &StoredImage,
     ) -> Result<Uuid, StoreError> {
+        let linked: Vec<_> = product
+            .variants
+            .iter()
+            .filter(|variant| variant.fields.image_ids.contains(&image.id))
+            .collect();
         let deleted = DeletedImage {
             id: image.id,
             // It returns as an upload, which no import removes.
@@ -74,12 +96,8 @@ impl Catalog {
             },
             position: image.position,
             alt: image.alt.clone(),
-            variants: product
-                .variants
-                .iter()
-                .filter(|variant| variant.fields.image_ids.contains(&image.id))
-                .map(|variant| variant.id)
-                .collect(),
+            variants: linked.iter().map(|variant| variant.id).collect(),
+            had_enabled_variant: linked.iter().any(|variant| variant.fields.enabled),
             is_restored: false,
         };
         let id = self.ids.next();
@@ -165,6 +183,15 @@ pub(super) fn take_deletions(
             .iter_mut()
             .flat_map(|change| &mut change.diff.fields)
         {
+            let links = match diff.field.as_str() {
+                IMAGE_IDS => diff.before.as_array(),
+                VARIANT => diff.before[IMAGE_IDS].as_array(),
+                _ => None,
+            };
+            // A save can unlink an image, or remove its variant, before it deletes it.
+            if links.is_some_and(|ids| ids.contains(&id)) {
+                image.variants.extend(diff.variant_id);
+            }
             let (Some(before), Some(after)) = (diff.before.as_array_mut(), diff.after.as_array())
             else {
                 continue;
@@ -173,9 +200,6 @@ pub(super) fn take_deletions(
             if diff.field == IMAGES && !after.iter().any(is_image) {
                 is_deleted |= before.iter().any(is_image);
                 before.retain(|listed| !is_image(listed));
-            } else if diff.field == "image_ids" && before.contains(&id) {
-                // A save can unlink an image before it deletes it.
-                image.variants.extend(diff.variant_id);
             }
         }
         if is_deleted && !image.is_restored {
@@ -192,8 +216,84 @@ pub(super) fn take_deletions(
     restored
 }
 
+/// Lists the images that a product's changes have added. An undo leaves them in place.
+pub(super) fn added(changes: &[Recorded]) -> Vec<Uuid> {
+    let ids = |listed: &Value| -> Vec<Uuid> {
+        let images = listed.as_array().into_iter().flatten();
+        images
+            .filter_map(|image| image["id"].as_str()?.parse().ok())
+            .collect()
+    };
+    let mut added = Vec::new();
+    for diff in changes.iter().flat_map(|change| &change.diff.fields) {
+        if diff.field == IMAGES {
+            let before = ids(&diff.before);
+            added.extend(
+                ids(&diff.after)
+                    .into_iter()
+                    .filter(|id| !before.contains(id)),
+            );
+        }
+    }
+    added
+}
+
+/// Lets the disabled variants of an undo's `input` keep the images that the action has `added`. A
+/// variant that someone has disabled since keeps all its images.
+pub(super) fn keep_hidden(
+    product: &Product,
+    input: &mut ProductInput,
+    added: &[Uuid],
+    planned: &mut Planned,
+) {
+    for variant in input.variants.iter_mut().filter(|new| !new.fields.enabled) {
+        let Some(stored) = variant.id.and_then(|id| product.variant(id)) else {
+            continue;
+        };
+        let is_disabled_since = planned.later.is_decided(variant.id, "enabled");
+        let links = &mut variant.fields.image_ids;
+        let kept: Vec<Uuid> = stored
+            .fields
+            .image_ids
+            .iter()
+            .filter(|id| !links.contains(id) && (is_disabled_since || added.contains(id)))
+            .copied()
+            .collect();
+        if !kept.is_empty() {
+            links.extend(kept);
+            let detail = "The disabled variant keeps its image, or customers would see that.";
+            planned.skip_part(
+                SkipReason::Changed,
+                IMAGE_IDS,
+                Some(&stored.fields.sku),
+                detail,
+            );
+        }
+    }
+}
+
+/// Plans the return of deleted images to the product that an undo's `input` describes.
+pub(super) fn plan_return(
+    product: &Product,
+    input: &ProductInput,
+    mut deleted: Vec<DeletedImage>,
+    planned: &mut Planned,
+) {
+    let count = deleted.len();
+    deleted.retain(|image| !image.would_be_exposed(input.variants.iter().filter_map(|new| new.id)));
+    if deleted.len() < count {
+        let detail =
+            "The variant that hid this image no longer exists. Restore that variant first.";
+        planned.skip_part(SkipReason::Missing, IMAGES, None, detail);
+    }
+    if !deleted.is_empty() {
+        planned.gallery = Some(describe(product, &deleted));
+        planned.images = deleted;
+    }
+}
+
 /// Describes the return of images for a preview.
-pub(super) fn describe(product: &Product, restored: &[DeletedImage]) -> FieldDiff {
+fn describe(product: &Product, restored: &[DeletedImage]) -> FieldDiff {
     let before = listed_images(product);
     let mut after = before.clone();
     after.extend(

@@ -56,6 +56,10 @@ pub struct BulkOperation {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub ends_at: Option<Timestamp>,
+    /// For `start_sale`: confirms that a later `starts_at` ends a running sale, which raises the
+    /// price at once. By default, such a product is skipped.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub force: Option<bool>,
     /// For `set_enabled`: whether the variants are for sale.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub enabled: Option<bool>,
@@ -75,7 +79,8 @@ pub struct BulkOperation {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub action_id: Option<Uuid>,
     /// For `undo`: whether to revert the action's changes of quantities and stock settings too.
-    /// This requires the scope `stock:write`.
+    /// It is required if the action has made such changes. `true` requires the scope
+    /// `stock:write`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stock: Option<bool>,
 }
@@ -91,7 +96,7 @@ pub enum OperationType {
     AddToPrice,
     /// Changes the regular price by a percentage.
     ScalePrice,
-    /// Discounts the regular price, and replaces any other sale.
+    /// Discounts the regular price, and replaces any other sale. See `force`.
     StartSale,
     /// Removes a running or scheduled sale.
     EndSale,
@@ -178,6 +183,7 @@ impl BulkOperation {
             }
             OperationType::StartSale => {
                 let discount = take(&mut self.basis_points, "basis_points")?;
+                self.force.take();
                 let dates = Sale {
                     price: 0,
                     starts_at: self.starts_at.take(),

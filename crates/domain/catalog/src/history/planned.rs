@@ -12,7 +12,9 @@ use super::later::Later;
 use super::{
     CatalogChange, ChangeKind, ChangeSubject, DeletedImage, FieldDiff, StockUndo, translations,
 };
-use crate::{CatalogError, Category, CategoryEdit, FieldError, Product, Translations, Write};
+use crate::{
+    CatalogError, Category, CategoryEdit, FieldError, Product, RaisedPrice, Translations, Write,
+};
 
 /// The plan for one product, or for the category that an undo concerns.
 #[derive(Debug, Default)]
@@ -34,6 +36,8 @@ pub struct Planned {
     pub(super) later: Later,
     /// The description of `images`.
     pub(super) gallery: Option<FieldDiff>,
+    /// The price that would have risen, if the product is skipped for its running sale.
+    pub(super) refused_price: Option<RaisedPrice>,
 }
 
 /// The reason why an undo cannot delete a product or a variant.
@@ -122,7 +126,6 @@ pub enum SkipReason {
     /// It was locked, or the database has failed to write it. Another attempt can succeed.
     Failed,
     /// The write is invalid, or the stock does not allow it.
-    #[serde(other)]
     Refused,
 }
 
@@ -248,6 +251,10 @@ impl Planned {
                     "This would stop tracking the stock of {sku}. Ask someone who may change stock."
                 )
             }
+            CatalogError::EndsRunningSale(prices) => {
+                self.refused_price = prices.first().cloned();
+                "The new sale would end the running one, and raise its price at once.".to_owned()
+            }
             CatalogError::Unreadable(_) => "Its stored data is damaged.".to_owned(),
             CatalogError::Invalid(errors) if !errors.is_empty() => describe_invalid(&errors[0]),
             _ => format!("It cannot be changed, because {error}."),
@@ -280,11 +287,22 @@ impl Planned {
 
     /// Reports that a SKU keeps its stock, or one of its settings, because of a later change.
     pub fn skip_stock(&mut self, sku: &str, field: &str, detail: &str) {
+        self.skip_part(SkipReason::Changed, field, Some(sku), detail);
+    }
+
+    /// Reports that one field stays as it is, with a sentence for the merchant.
+    pub(super) fn skip_part(
+        &mut self,
+        reason: SkipReason,
+        field: &str,
+        sku: Option<&str>,
+        detail: &str,
+    ) {
         self.skips.push(SkippedChange {
             field: Some(field.to_owned()),
-            sku: Some(sku.to_owned()),
+            sku: sku.map(str::to_owned),
             detail: detail.to_owned(),
-            ..self.skipped(SkipReason::Changed)
+            ..self.skipped(reason)
         });
     }
 

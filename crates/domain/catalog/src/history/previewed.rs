@@ -101,7 +101,8 @@ impl Planned {
         }
     }
 
-    /// Returns the first price that rises `now`, if `task` starts a sale.
+    /// Returns the first price that rises `now`, if `task` starts a sale. That includes a price
+    /// for which the product is skipped.
     pub fn raised_price(
         &self,
         task: &Task,
@@ -117,7 +118,7 @@ impl Planned {
                     .iter()
                     .find_map(|variant| variant.raised_price(markets, current.currency(), now))
             }
-            _ => None,
+            _ => self.refused_price.clone(),
         }
     }
 }

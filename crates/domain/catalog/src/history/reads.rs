@@ -61,8 +61,8 @@ pub struct ActionView {
     pub created_at: Timestamp,
     /// Number of products and categories that it has changed. Counting stops at 10,000.
     pub change_count: i64,
-    /// Whether it has changed quantities or stock settings, which an undo with `stock: true`
-    /// reverts.
+    /// Whether it has changed quantities or stock settings. Its undo must then say in `stock`
+    /// whether to revert them.
     pub changes_stock: bool,
     /// One of its changes.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -72,7 +72,7 @@ pub struct ActionView {
     /// `FieldDiff`. Missing if their old and new values exceed 64 KiB.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub example_fields: BTreeSet<String>,
-    /// The operation of a bulk change or an undo; missing if only a later release knows it.
+    /// The operation of a bulk change or an undo.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub operation: Option<BulkOperation>,
@@ -97,10 +97,14 @@ pub struct ActionProgress {
     pub skipped: i64,
     /// Whether the action has ended, also if it was canceled.
     pub finished: bool,
-    /// Name of the person or API key that has canceled it.
+    /// Name of the person or API key that has canceled it, or `Stanchion`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub canceled_by: Option<String>,
+    /// If the server has canceled it because its author has lost access, a sentence that says how.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub cancel_reason: Option<String>,
 }
 
 /// A recorded change with its author.
@@ -320,6 +324,7 @@ impl ActionView {
                 skipped: row.get("skipped")?,
                 finished: phase == FINISHED,
                 canceled_by: row.get("canceled_by")?,
+                cancel_reason: row.get("cancel_reason")?,
             }),
             None => None,
         };
@@ -472,7 +477,7 @@ pub(super) fn read_change(row: &Row<'_>) -> Result<Counted<Recorded>, StoreError
 }
 
 fn read_skips(row: &Row<'_>) -> Result<Counted<(Uuid, Vec<SkippedChange>)>, StoreError> {
-    let skips = serde_json::from_str(&row.lossy_text("skips")?)
-        .map_err(|error| StoreError::Corrupt(error.to_string()))?;
+    // A damaged row must not hide the other products.
+    let skips = serde_json::from_str(&row.lossy_text("skips")?).unwrap_or_default();
     Ok(((row.get("product_id")?, skips), row.get("found")?))
 }

@@ -1,17 +1,18 @@
 //! Writes the history, in the transaction of each change.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rusqlite::Connection;
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::postgres::{PgQuery, query};
-use stanchion_store::{Backend, Statement, Store, StoreError, Transaction as _, Tx};
+use stanchion_store::{Backend, Statement, StoreError, Transaction as _, Tx};
 
 use super::diff::{Diff, category_values};
 use super::{Action, ChangeKind};
 use crate::query::fingerprint;
 use crate::sql::{json, statement};
-use crate::{Catalog, Category, Private, Product, Write};
+use crate::{Catalog, CatalogError, Category, Private, Product, Write};
 
 const NAME: &str = "history_record";
 const RECORD_POSTGRES: &str = include_str!("record.sql");
@@ -79,7 +80,7 @@ impl Catalog {
         version: i64,
         kind: ChangeKind,
         diff: Diff,
-    ) -> Result<(), StoreError> {
+    ) -> Result<(), CatalogError> {
         let Some(record) = self.new_record(kind, None, &product.fields.name, &diff) else {
             return Ok(());
         };
@@ -88,7 +89,7 @@ impl Catalog {
             version,
             record,
         };
-        insert(&self.store, tx, vec![entry]).await
+        self.insert_entries(tx, vec![entry]).await
     }
 
     pub(crate) async fn record_category(
@@ -97,9 +98,9 @@ impl Catalog {
         before: Option<&Category>,
         after: Option<&Category>,
         now: Timestamp,
-    ) -> Result<(), StoreError> {
+    ) -> Result<(), CatalogError> {
         let entry = self.category_entry(before, after, now);
-        insert(&self.store, tx, entry.into_iter().collect()).await
+        self.insert_entries(tx, entry.into_iter().collect()).await
     }
 
     /// Records several categories of one action, each before and after its change.
@@ -108,12 +109,32 @@ impl Catalog {
         tx: &mut Tx,
         changes: &[(Category, Category)],
         now: Timestamp,
-    ) -> Result<(), StoreError> {
+    ) -> Result<(), CatalogError> {
         let entries = changes
             .iter()
             .filter_map(|(before, after)| self.category_entry(Some(before), Some(after), now))
             .collect();
-        insert(&self.store, tx, entries).await
+        self.insert_entries(tx, entries).await
+    }
+
+    async fn insert_entries(&self, tx: &mut Tx, entries: Vec<Entry>) -> Result<(), CatalogError> {
+        if entries.is_empty() {
+            return Ok(());
+        }
+        self.keep_action_open(tx).await?;
+        match self.store.backend() {
+            Backend::Sqlite(sqlite) => {
+                let (tx, clock) = tx.sqlite()?;
+                let now = clock.now();
+                let step =
+                    move |connection: &Connection| insert_on_sqlite(connection, now, &entries);
+                sqlite.timed(NAME, tx.run(step)).await?;
+            }
+            Backend::Postgres(_) => {
+                insert_on_postgres(&entries).execute(tx.postgres()?).await?;
+            }
+        }
+        Ok(())
     }
 
     fn category_entry(
@@ -167,29 +188,15 @@ fn category_id(key: &str, diff: &Diff) -> Uuid {
     }
 }
 
-pub(crate) async fn insert(
-    store: &Store,
-    tx: &mut Tx,
-    entries: Vec<Entry>,
-) -> Result<(), StoreError> {
-    if entries.is_empty() {
-        return Ok(());
-    }
-    match store.backend() {
-        Backend::Sqlite(sqlite) => {
-            let (tx, clock) = tx.sqlite()?;
-            let now = clock.now();
-            let step = move |connection: &Connection| insert_on_sqlite(connection, now, &entries);
-            sqlite.timed(NAME, tx.run(step)).await
-        }
-        Backend::Postgres(_) => {
-            insert_on_postgres(&entries).execute(tx.postgres()?).await?;
-            Ok(())
-        }
-    }
+/// Lists the actions that record these writes, each once.
+pub(crate) fn actions_of(writes: &[Write]) -> Vec<Uuid> {
+    let records = writes.iter().filter_map(|write| write.record.as_ref());
+    let ids: BTreeSet<Uuid> = records.map(|record| record.action.id).collect();
+    ids.into_iter().collect()
 }
 
-/// Returns the statement of [`insert`], for a pipeline.
+/// Returns the statement that stores entries. The transaction must keep their actions
+/// [open](super::closing).
 pub(crate) fn insert_on_postgres(entries: &[Entry]) -> PgQuery {
     query(RECORD_POSTGRES)
         .bind(column(entries, |entry| entry.record.action.id))
@@ -209,7 +216,7 @@ pub(crate) fn insert_on_postgres(entries: &[Entry]) -> PgQuery {
         .named(NAME)
 }
 
-/// Like [`insert`], on SQLite's writer thread.
+/// Like [`insert_on_postgres`], on SQLite's writer thread.
 pub(crate) fn insert_on_sqlite(
     connection: &Connection,
     now: Timestamp,

@@ -28,6 +28,8 @@ pub const MAX_SELECTED: usize = 25_000;
 const MAX_RUNS_PER_AUTHOR: usize = 10;
 /// Largest number of products in a batch.
 const BATCH_SIZE: u32 = 100;
+/// The name under which the server itself cancels a run.
+const SERVER_NAME: &str = "Stanchion";
 
 const FIRST_PASS: &str = "first_pass";
 const SECOND_PASS: &str = "second_pass";
@@ -41,10 +43,6 @@ static ADD_ACTION: Statement = statement(
 static ADD_RUN: Statement = statement(
     NAME,
     "INSERT INTO stanchion_catalog.runs (action_id, task, phase, next_id, total) VALUES ($1, $2, $3, $4, $5)",
-);
-pub(crate) static END_EDIT: Statement = statement(
-    NAME,
-    "DELETE FROM stanchion_catalog.action_keys WHERE action_id = $1",
 );
 static PUT_ITEMS: Statement = statement(NAME, include_str!("put_items.sql"));
 pub(crate) static COUNT_CHANGED: Statement = statement(
@@ -74,13 +72,13 @@ pub(crate) static ADVANCE: Statement = statement(
 );
 pub(crate) static CANCEL: Statement = statement(
     NAME,
-    "UPDATE stanchion_catalog.runs SET phase = 'finished', canceled_by = $2 WHERE action_id = $1 AND phase <> 'finished'",
+    "UPDATE stanchion_catalog.runs SET phase = 'finished', canceled_by = $2, cancel_reason = $3
+    WHERE action_id = $1 AND phase <> 'finished'",
 );
 
 /// A bulk change or an undo, without its products.
 ///
-/// A field from a later release could narrow the task, so a server that does not know all fields
-/// must not run it.
+/// A field with a damaged name may have narrowed the task, so such a task must not run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Task {
@@ -122,6 +120,15 @@ impl Task {
     /// Whether it reverts another action.
     pub fn is_undo(&self) -> bool {
         self.operation.action_id.is_some()
+    }
+
+    /// Whether it may do something that a person can do only with the right to change the stock.
+    pub fn may_change_stock(&self) -> bool {
+        if self.is_undo() {
+            self.reverts_stock() || !self.keeps_tracking
+        } else {
+            self.can_write_off && matches!(self.operation.parse(), Ok(Operation::Delete))
+        }
     }
 
     pub(super) fn reverts_stock(&self) -> bool {
@@ -167,9 +174,7 @@ impl Catalog {
         ids.dedup();
         let total = if let Some(action) = task.products_of {
             let query = COUNT_CHANGED.query().bind(action);
-            let mut totals = query
-                .read(&self.store, |row| row.get::<i64>("total"))
-                .await?;
+            let mut totals = query.read(&self.store, read_total).await?;
             totals.pop().unwrap_or_default()
         } else if (1..=MAX_SELECTED).contains(&ids.len())
             && !ids.iter().any(|id| id.is_nil() || id.is_max())
@@ -217,10 +222,12 @@ impl Catalog {
             .collect())
     }
 
-    /// Stores a new run, and returns its action.
+    /// Stores a new run, and returns its action. An undo first closes the action
+    /// that it reverts.
     ///
     /// # Errors
-    /// [`CatalogError::ActionRunning`] if the author has too many.
+    /// [`CatalogError::ActionRunning`] if the author has too many, or
+    /// [`CatalogError::StockChoiceRequired`]. Roll back after either.
     pub async fn start_run(
         &self,
         tx: &mut Tx,
@@ -236,6 +243,21 @@ impl Catalog {
             return Err(CatalogError::ActionRunning(
                 "you have 10 unfinished actions: try again when one has finished",
             ));
+        }
+        if let Some(undone) = selection.task.operation.action_id {
+            self.close_action(tx, undone).await?;
+            // Only now is it certain that an import changes no more stock.
+            if selection.task.operation.stock.is_none()
+                && self.has_changed_stock(tx, undone, &selection.ids).await?
+            {
+                return Err(CatalogError::StockChoiceRequired);
+            }
+        }
+        let mut total = selection.total;
+        if let Some(action) = selection.task.products_of {
+            // An import may have changed more products since the selection.
+            let count = COUNT_CHANGED.query().bind(action);
+            total = count.run_in(tx, read_total).await?.pop().unwrap_or(total);
         }
         let id = self.ids.next();
         let kind = if selection.task.is_undo() {
@@ -257,14 +279,10 @@ impl Catalog {
                 .bind(json(&selection.task))
                 .bind(FIRST_PASS.to_owned())
                 .bind(Uuid::nil())
-                .bind(selection.total),
+                .bind(total),
             PUT_ITEMS.query().bind(id).bind(json(&items)),
         ] {
             query.run_in(tx, |_| Ok(())).await?;
-        }
-        if let Some(undone) = selection.task.operation.action_id {
-            // A later request with its `Action-Key` must begin a new action.
-            END_EDIT.query().bind(undone).run_in(tx, |_| Ok(())).await?;
         }
         let query = ACTIONS.query_with(&["one"]).bind(id);
         let mut found = query.run_in(tx, ActionView::read).await?;
@@ -279,7 +297,7 @@ impl Catalog {
     /// undo.
     pub async fn cancel_run(&self, id: Uuid, author: Author) -> Result<ActionView, CatalogError> {
         let cancel = CANCEL.query().bind(id).bind(author.name);
-        cancel.execute(&self.store).await?;
+        cancel.bind(None::<String>).execute(&self.store).await?;
         let action = self.action(id).await?;
         if action.progress.is_none() {
             return Err(CatalogError::NotFound);
@@ -287,8 +305,19 @@ impl Catalog {
         Ok(action)
     }
 
-    /// Lists up to 1,000 unfinished runs, oldest first. One whose task only a later release knows
-    /// is left to that release.
+    /// Cancels a run in the server's name. `reason` is a sentence for the merchant.
+    pub async fn stop_run(&self, run: &Run, reason: &str) -> Result<(), StoreError> {
+        let cancel = CANCEL
+            .query()
+            .bind(run.action.id)
+            .bind(SERVER_NAME.to_owned())
+            .bind(reason.to_owned());
+        cancel.execute(&self.store).await?;
+        Ok(())
+    }
+
+    /// Lists up to 1,000 unfinished runs, oldest first. One with a damaged task is left out, and
+    /// can only be canceled.
     pub async fn unfinished_runs(&self) -> Result<Vec<Run>, StoreError> {
         let runs = UNFINISHED.query().read(&self.store, read_run).await?;
         Ok(runs.into_iter().flatten().collect())
@@ -372,6 +401,10 @@ impl Catalog {
 pub(super) fn read_task(row: &Row<'_>) -> Result<Option<Task>, StoreError> {
     let text: Option<String> = row.get("task")?;
     Ok(text.and_then(|text| serde_json::from_str(&text).ok()))
+}
+
+fn read_total(row: &Row<'_>) -> Result<i64, StoreError> {
+    row.get("total")
 }
 
 fn read_run(row: &Row<'_>) -> Result<Option<Run>, StoreError> {

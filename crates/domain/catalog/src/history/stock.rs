@@ -11,8 +11,8 @@ use stanchion_store::{Statement, StoreError, Tx};
 use super::FieldDiff;
 use super::diff::VARIANT;
 use super::reads::{Counted, Recorded, first_products, of_products};
-use crate::Catalog;
 use crate::sql::{json, statement};
+use crate::{Catalog, CatalogError};
 
 const NAME: &str = "history_stock";
 static ADD_ACTION: Statement = statement(
@@ -22,6 +22,7 @@ static ADD_ACTION: Statement = statement(
 );
 pub(crate) static RECORD: Statement = statement(NAME, include_str!("stock/record.sql"));
 pub(crate) static CHANGES: Statement = statement(NAME, include_str!("stock/changes.sql"));
+pub(crate) static ANY: Statement = statement(NAME, include_str!("stock/any.sql"));
 pub(crate) static MARK_UNDONE: Statement = statement(
     NAME,
     "UPDATE stanchion_catalog.stock_changes SET undone_by = $4
@@ -89,14 +90,18 @@ pub(super) struct RecordedStock {
 impl Catalog {
     /// Records changes of the stock in the transaction that makes them, if this handle has an
     /// action.
+    ///
+    /// # Errors
+    /// [`CatalogError::ActionUndone`].
     pub async fn record_stock(
         &self,
         tx: &mut Tx,
         changes: Vec<StockChange>,
-    ) -> Result<(), StoreError> {
+    ) -> Result<(), CatalogError> {
         let Some(action) = self.action.as_ref().filter(|_| !changes.is_empty()) else {
             return Ok(());
         };
+        self.keep_action_open(tx).await?;
         let rows: Vec<_> = changes
             .into_iter()
             .map(|change| {
@@ -150,6 +155,23 @@ impl Catalog {
             return Err(StoreError::Conflict("the change is already undone".into()));
         }
         Ok(())
+    }
+
+    /// Whether an action has changed the stock of these products, or of any if there are none.
+    pub(super) async fn has_changed_stock(
+        &self,
+        tx: &mut Tx,
+        action: Uuid,
+        products: &[Uuid],
+    ) -> Result<bool, StoreError> {
+        let query = if products.is_empty() {
+            ANY.query().bind(action)
+        } else {
+            ANY.query_with(&["selected"])
+                .bind(action)
+                .bind(json(products))
+        };
+        Ok(!query.run_in(tx, |_| Ok(())).await?.is_empty())
     }
 
     /// Like [`Catalog::recorded`], for the stock. The changes are sorted by product, SKU and time.

@@ -5,18 +5,16 @@
 //! other price is a later decision, which is kept and reported. So is a price of 10 that someone
 //! has [set again](super::later).
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::mem::take;
-use std::sync::LazyLock;
 
 use serde_json::{Value, json};
 use stanchion_kernel::Uuid;
 use stanchion_kernel::json::from_value;
-use utoipa::PartialSchema;
 
 use super::diff::{
-    CATEGORIES, Diff, VARIANT, Values, category_values, flatten, is_same_variant, product_values,
-    unflatten, value_of,
+    CATEGORIES, Diff, IMAGES, VARIANT, Values, category_values, flatten, is_same_variant,
+    product_values, unflatten, value_of,
 };
 use super::later::{Later, category_keys, toggled_categories};
 use super::planned::Obstacle;
@@ -28,39 +26,12 @@ use crate::{CatalogError, Category, ProductFields, ProductInput, VariantFields, 
 /// Two forms of one text, which must not be reverted separately.
 const DESCRIPTIONS: [&str; 2] = ["description", "description_html"];
 
-static PRODUCT_FIELDS: LazyLock<HashSet<String>> = LazyLock::new(field_names::<ProductFields>);
-static VARIANT_FIELDS: LazyLock<HashSet<String>> = LazyLock::new(field_names::<VariantFields>);
-
-fn field_names<T: PartialSchema>() -> HashSet<String> {
-    let schema = json!(T::schema());
-    let fields = schema["properties"].as_object().expect("a struct");
-    fields.keys().cloned().collect()
-}
-
-/// Removes and reports the parts of a product's change that no write can revert: images that it has
-/// added or edited, and fields that only a later release knows.
+/// Removes and reports the part of a product's change that no write can revert: images that it has
+/// added or edited.
 pub(super) fn skip_irreversible(diff: &mut Diff, planned: &mut Planned) {
-    diff.fields.retain_mut(|diff| {
-        if diff.field == VARIANT {
-            // The variant can still be added or removed.
-            let variant = diff.before.as_object_mut().or(diff.after.as_object_mut());
-            if let Some(fields) = variant {
-                fields.retain(|name, _| VARIANT_FIELDS.contains(name));
-            }
-            return true;
-        }
-        let name = diff.field.split('.').next().unwrap_or_default();
-        let is_known = match diff.variant_id {
-            Some(_) => VARIANT_FIELDS.contains(name),
-            None => {
-                PRODUCT_FIELDS.contains(name) || translations::parse_name(&diff.field).is_some()
-            }
-        };
-        if !is_known {
-            planned.skip_field(SkipReason::Irreversible, diff);
-        }
-        is_known
-    });
+    for images in diff.fields.extract_if(.., |diff| diff.field == IMAGES) {
+        planned.skip_field(SkipReason::Irreversible, &images);
+    }
 }
 
 /// Joins an action's consecutive changes of one field, which are given newest first. If an import

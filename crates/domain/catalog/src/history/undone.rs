@@ -1,7 +1,6 @@
 //! Tells which actions have been undone.
 //!
-//! Nothing is stored for this. An undo's task names its action, so the undos of earlier releases
-//! count too.
+//! Nothing is stored for this, because an undo's task names its action.
 
 use serde::Serialize;
 use stanchion_kernel::Uuid;
@@ -131,7 +130,7 @@ fn find_undo(undos: &[Option<Undo>], target: Target) -> Option<Undone> {
     partial
 }
 
-/// Returns `None` for an undo without effect, and for one that only a later release understands.
+/// Returns `None` for an undo without effect, and for one with a damaged task.
 fn read_undo(row: &Row<'_>) -> Result<Option<Undo>, StoreError> {
     let changes_stock = row.get("changes_stock")?;
     let has_effect = changes_stock || row.get("changes_catalog")?;

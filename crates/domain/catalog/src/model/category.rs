@@ -86,8 +86,8 @@ pub struct CategoryInput {
     /// Ids of up to 500 products that a listing shows first, in this order.
     #[schema(max_items = 500)]
     pub featured: Option<Vec<Uuid>>,
-    /// A rule that adds products, or `null` to remove it. It replaces the old rule as a whole, and
-    /// makes the category and its ancestors public even while they are empty.
+    /// A rule that adds products, or `null` to remove it. It replaces the old rule as a whole.
+    /// Shoppers see the category and its ancestors while the rule matches an active product.
     pub rule: Option<CategoryRule>,
 }
 

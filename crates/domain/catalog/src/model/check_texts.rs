@@ -132,7 +132,8 @@ fn sanitize(errors: &mut Vec<FieldError>, sent: &str) -> Option<String> {
     {
         return (!clean.is_empty()).then_some(clean);
     }
-    let message = "must have at most 100,000 characters and 10,000 tags, also after sanitizing";
+    let message = "must have at most 100,000 characters and 10,000 tags, also after sanitizing, \
+        and must not be too complex: close its tags, and remove needless attributes";
     reject(errors, "/description_html", message);
     None
 }

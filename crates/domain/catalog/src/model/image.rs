@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Uuid, json};
 use utoipa::ToSchema;
 
-use super::{InboxOrigin, check_text, reject};
+use super::{InboxOrigin, Product, check_text, reject};
 use crate::CatalogError;
 
 /// Largest length of an alternative text, in characters.
@@ -196,6 +196,18 @@ pub struct ListedImage {
     /// Whether the first list of the product had this file already, so that it is no replacement
     /// for another file.
     pub is_initial: bool,
+}
+
+impl ListedImage {
+    /// Whether all variants that it shows have been removed. Without them, shoppers would see the
+    /// photo of a disabled variant.
+    pub fn has_lost_its_variants(&self, product: &Product) -> bool {
+        !self.variants.is_empty()
+            && self
+                .variants
+                .iter()
+                .all(|id| product.variant(*id).is_none())
+    }
 }
 
 /// Image counts by state at the time of an import.

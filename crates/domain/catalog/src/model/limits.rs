@@ -15,6 +15,8 @@ pub const MAX_SLUG: usize = 200;
 pub const MAX_DESCRIPTION: usize = 50_000;
 /// Largest length of a formatted description.
 pub const MAX_DESCRIPTION_HTML: usize = 100_000;
+/// Largest size in bytes of a description in a file, before it is sanitized and shortened.
+pub const MAX_RAW_DESCRIPTION_BYTES: usize = 1 << 20;
 /// Largest length of a description for search engines.
 pub const MAX_SEO_DESCRIPTION: usize = 1_000;
 /// Largest length of a category's key.

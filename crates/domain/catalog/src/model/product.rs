@@ -161,6 +161,14 @@ impl Revision {
 }
 
 impl Product {
+    /// Drops these images and their links to variants, as a read after their deletion would.
+    pub fn drop_images(&mut self, ids: &[Uuid]) {
+        self.images.retain(|image| !ids.contains(&image.id));
+        for variant in &mut self.variants {
+            variant.fields.image_ids.retain(|id| !ids.contains(id));
+        }
+    }
+
     /// Whether shoppers can see the product: it is active, and has a variant that is enabled.
     pub fn is_public(&self) -> bool {
         let is_enabled = |variant: &Variant| variant.fields.enabled;

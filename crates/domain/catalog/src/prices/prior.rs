@@ -2,7 +2,7 @@
 //! (Directive 98/6/EC, Article 6a).
 //!
 //! It is derived on each read from the previous prices and the times of publication. Triggers write
-//! both, so the result is right even if an older release has made the change.
+//! both, so the result is right even after a change through SQL.
 //!
 //! This file reads those rows, and [`PriceTimeline::prior_price`] computes the result. It treats
 //! the shop as a market that has always been public and has the rate 1.

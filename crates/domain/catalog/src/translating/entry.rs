@@ -16,8 +16,9 @@ use crate::{
 /// What spreadsheets save in place of a formula's result, such as that of `GOOGLETRANSLATE`.
 const FORMULA_ERRORS: [&str; 5] = ["#N/A", "#NAME?", "#VALUE!", "#REF!", "#ERROR!"];
 
-/// A listed row with its new translation. The row's other fields are ignored.
-#[derive(Clone, Debug, Deserialize, ToSchema)]
+/// A listed row with its new translation.
+#[derive(Clone, Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
 pub struct TranslationInput {
     /// `type` of the row.
     #[serde(rename = "type")]
@@ -33,6 +34,14 @@ pub struct TranslationInput {
     pub translation: String,
     /// `version` of the row.
     pub version: String,
+    /// Ignored, so that you can send a listed row back.
+    pub original: Option<String>,
+    /// Ignored, like `original`.
+    pub current: Option<String>,
+    /// Ignored, like `original`.
+    pub state: Option<String>,
+    /// Ignored, like `original`.
+    pub title: Option<String>,
 }
 
 /// What an [`Entry`] changes. All entries with the same subject are written together.

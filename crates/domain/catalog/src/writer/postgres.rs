@@ -15,7 +15,7 @@ use stanchion_store::{Statement, Store, StoreError, Transaction as _, Tx};
 
 use super::claims::{Claims, Lookup, derived_slug};
 use super::{Accepted, accept, changed_offers, feed_entries, first_currency, lost_race, results};
-use crate::history::record;
+use crate::history::{closing, record};
 use crate::model::next_sale_date;
 use crate::owners::{self, Owner};
 use crate::revisions::LEAVE_CATEGORIES;
@@ -141,7 +141,7 @@ async fn lock(
     writes: &[Write],
     categories: &[&str],
     if_locked: IfLocked,
-) -> Result<Locked, StoreError> {
+) -> Result<Locked, CatalogError> {
     let mut pipeline = Pipeline::new();
     if writes.len() > 1 || if_locked == IfLocked::Skip {
         pipeline.add(Tx::short_lock_timeout());
@@ -150,7 +150,11 @@ async fn lock(
     // As a statement of its own, the lookup sees the slug that the previous holder of the lock has
     // taken.
     let owners = Claims::first_lookup(writes).map(|lookup| pipeline.add(find_owners(lookup)));
+    let actions = record::actions_of(writes);
+    pipeline.add(closing::lock_on_postgres(&actions));
+    let closed = pipeline.add(closing::find_closed_on_postgres(&actions));
     let mut responses = tx.postgres()?.send(pipeline).await?;
+    closing::none_closed(&responses.all(closed)?)?;
 
     let mut locked = Locked::default();
     for row in responses.all(rows)? {

@@ -12,7 +12,7 @@ use stanchion_store::{Sqlite, Statement, Store, StoreError, Transaction as _, Tx
 
 use super::claims::{Claims, Lookup};
 use super::{Accepted, accept, changed_offers, feed_entries, first_currency, results};
-use crate::history::record;
+use crate::history::{closing, record};
 use crate::model::next_sale_date;
 use crate::owners::{self, Owner};
 use crate::revisions::LEAVE_CATEGORIES;
@@ -115,6 +115,7 @@ fn write_all(
     now: Timestamp,
     writes: &[Write],
 ) -> Result<Vec<Option<Saved>>, CatalogError> {
+    closing::check_on_sqlite(connection, &record::actions_of(writes))?;
     let mut stored = HashMap::new();
     for write in writes {
         if let Some(revision) = REVISION.rows(connection, [write.id], read_revision)?.pop() {

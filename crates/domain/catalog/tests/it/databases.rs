@@ -32,7 +32,7 @@ pub(crate) async fn open_subject(config: StoreConfig) -> Subject {
     Subject { store, catalog }
 }
 
-fn config(url: &str) -> StoreConfig {
+pub(crate) fn config(url: &str) -> StoreConfig {
     StoreConfig {
         max_connections: 4,
         ..StoreConfig::new(url)

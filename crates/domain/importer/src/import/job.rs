@@ -245,7 +245,6 @@ impl Job<'_> {
 
     fn context(&self) -> Context {
         Context {
-            target: Arc::clone(&self.run.target),
             currency: self.run.currency.get().cloned(),
             markets: self.run.markets.clone(),
             locales: self.run.locales.clone(),
@@ -331,6 +330,10 @@ impl Job<'_> {
         }
         if let Some(currency) = self.run.currency.get() {
             write.check_conversions(&self.run.markets, currency)?;
+            if !self.run.options.force {
+                let now = self.run.importer.store.clock().now();
+                write.check_running_sales(&self.run.markets, currency, now)?;
+            }
         }
         Ok(Some(write))
     }
@@ -358,7 +361,7 @@ impl Job<'_> {
             Err(error) if plans.len() == 1 && plans[0].len() == 1 => {
                 self.fail(plans[0].remove(0), error)?;
             }
-            Err(error @ CatalogError::Store(_)) => return Err(error),
+            Err(error) if error.stops_all_writes() => return Err(error),
             // The next attempts take fewer products, until the rejected one is alone.
             Err(_) => {}
         }
@@ -423,7 +426,7 @@ impl Job<'_> {
     /// Writes a product whose stock must change in the same transaction.
     async fn write_single(
         &mut self,
-        planned: Planned,
+        mut planned: Planned,
         write: Write,
         stored: &Stored,
     ) -> Result<(), CatalogError> {
@@ -439,9 +442,15 @@ impl Job<'_> {
             }
             Err(error) => return self.fail(planned, error),
         }
+        let target = &self.run.target;
+        let cleared = target.cleared_skus(&write, &planned.stocks()).await;
+        match cleared {
+            Ok(skus) => planned.warn_of("cleared_stock", skus),
+            Err(error) => return self.fail(planned, error),
+        }
         let write: Arc<[Write]> = Arc::new([write]);
         let stocks = planned.stocks();
-        let result = self.run.target.store(Arc::clone(&write), &stocks).await;
+        let result = target.store(Arc::clone(&write), &stocks).await;
         match result {
             Ok(true) if self.run.options.dry_run => self.foresee(vec![planned], &write[0], stored),
             Ok(true) => self.finish(planned),
@@ -465,7 +474,7 @@ impl Job<'_> {
         let write: Arc<[Write]> = Arc::new([write]);
         match self.run.target.store(Arc::clone(&write), &[]).await {
             Ok(true) => self.run.bundles.add_parts(&write[0]),
-            Err(error @ CatalogError::Store(_)) => return Err(error),
+            Err(error) if error.stops_all_writes() => return Err(error),
             Ok(false) | Err(_) => {}
         }
         Ok(())
@@ -511,7 +520,7 @@ impl Job<'_> {
     /// Handles the error of one product's write.
     fn fail(&mut self, planned: Planned, error: CatalogError) -> Result<(), CatalogError> {
         match error {
-            CatalogError::Store(_) => return Err(error),
+            error if error.stops_all_writes() => return Err(error),
             // Another client has taken it since the products were read, so the next plan will know
             // its owner.
             CatalogError::SkuTaken { .. } | CatalogError::SlugTaken { .. }

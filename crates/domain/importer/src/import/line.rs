@@ -89,6 +89,7 @@ impl From<CatalogError> for Reason {
             CatalogError::OptionsTaken { .. } => invalid("/options"),
             CatalogError::TooManyVariants => invalid("/variants"),
             CatalogError::StopsTracking { .. } => invalid("/track_stock"),
+            CatalogError::EndsRunningSale(_) => invalid("/sale"),
             CatalogError::SlugTaken { .. } => invalid("/slug"),
             CatalogError::SkuTaken { .. } | CatalogError::Unreadable(_) => invalid("/sku"),
             CatalogError::Invalid(errors) => Self::Invalid(errors),
@@ -102,6 +103,8 @@ impl From<CatalogError> for Reason {
 pub(super) const MAX_BYTES: usize = MAX_PRODUCT_BYTES;
 /// Largest [`weight`] of a line, which allows about 250 for each of 2,048 variants.
 const MAX_WEIGHT: usize = 500_000;
+/// Largest size of a string. The longest description fits, even if all its characters are escaped.
+const MAX_STRING_BYTES: usize = 2 << 20;
 const OBJECT_WEIGHT: usize = 8;
 /// Memory of a parsed value, without its text.
 const VALUE_BYTES: usize = 64;
@@ -155,7 +158,7 @@ impl ProductLine {
             return Err(Reason::NotAProduct(reason.to_owned()));
         }
         let is_short = text.len() <= SHORT_BYTES;
-        let weight = if is_short { 0 } else { weight(&text) };
+        let weight = if is_short { 0 } else { weight(&text)? };
         if weight > MAX_WEIGHT {
             let reason = "it has far more JSON values than a product can have";
             return Err(Reason::NotAProduct(reason.to_owned()));
@@ -259,8 +262,7 @@ impl ProductLine {
 
     fn try_plan(&self, stored: &Stored, context: &Context) -> Result<Plan, CatalogError> {
         let current = self.find(stored)?;
-        let mut document = self.document()?;
-        let ignored = context.target.remove_unknown_fields(&mut document)?;
+        let document = self.document()?;
         let mut applied = self.apply(
             document,
             current,
@@ -282,12 +284,10 @@ impl ProductLine {
         if rows.is_empty() {
             rows.push(Row { line, sku: None });
         }
-        let warning = ignored.map(|names| (line, "unknown_fields", names));
         Ok(Plan {
             product: current.map(|product| product.id),
             input: Some(input),
             rows,
-            warnings: warning.into_iter().collect(),
             ..Plan::default()
         })
     }
@@ -343,20 +343,31 @@ pub(crate) fn explain_required(errors: &mut [FieldError]) {
 
 /// Estimates the memory of a parsed line, in units of one value. A line of tiny objects would need
 /// a hundred times its size.
-fn weight(line: &str) -> usize {
+///
+/// # Errors
+/// If a string is too long for any field, because checking it would take several copies.
+fn weight(line: &str) -> Result<usize, Reason> {
     let mut weight = 0;
     let mut is_text = false;
-    let mut bytes = line.bytes();
-    while let Some(byte) = bytes.next() {
+    let mut last_quote = 0;
+    let mut bytes = line.bytes().enumerate();
+    while let Some((at, byte)) = bytes.next() {
         match byte {
-            b'"' => is_text = !is_text,
+            b'"' if is_text && at - last_quote > MAX_STRING_BYTES => {
+                let reason = "it has a description or another text of more than 2 MiB: shorten it";
+                return Err(Reason::NotAProduct(reason.to_owned()));
+            }
+            b'"' => {
+                is_text = !is_text;
+                last_quote = at;
+            }
             b'\\' => _ = bytes.next(),
             b'{' if !is_text => weight += OBJECT_WEIGHT,
             b'[' | b',' if !is_text => weight += 1,
             _ => {}
         }
     }
-    weight
+    Ok(weight)
 }
 
 /// Parses and checks one line of an import as a new product.

@@ -7,7 +7,7 @@ use std::collections::HashSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use serde::Serialize;
-use stanchion_catalog::{Product, Status, Write};
+use stanchion_catalog::{CatalogError, Product, Status, Write};
 use stanchion_kernel::Uuid;
 use utoipa::ToSchema;
 
@@ -160,27 +160,36 @@ fn doubt(summary: &ImportSummary, file: &Report) -> Option<&'static str> {
 
 /// Compares the catalog with a CSV file that was imported to its end. Returns `None` unless the
 /// user has declared it complete.
+///
+/// # Errors
+/// [`CatalogError::ActionUndone`]. The result reports any other failure.
 pub(super) async fn find(
     run: &Run,
     summary: &ImportSummary,
     file: Option<&Report>,
-) -> Option<Missing> {
-    let (listed, file) = run.listed.as_ref().zip(file)?;
+) -> Result<Option<Missing>, ImportFailure> {
+    let Some((listed, file)) = run.listed.as_ref().zip(file) else {
+        return Ok(None);
+    };
     let mut missing = Missing::default();
     if let Some(doubt) = doubt(summary, file) {
         missing.failure = Some(format!("nothing was listed or withdrawn, because {doubt}"));
-        return Some(missing);
+        return Ok(Some(missing));
     }
     missing.withdrawn = run.options.withdraw && run.input.has_products;
     if run.options.withdraw && !missing.withdrawn {
         missing.failure = Some(ONLY_A_LIST.to_owned());
     }
-    // Earlier pages stay withdrawn, and no later import would name them.
-    if let Err(error) = compare_all(run, listed, &mut missing).await {
-        tracing::warn!(%error, "cannot finish comparing the catalog with a complete file");
-        missing.failure = Some(INTERRUPTED.to_owned());
+    match compare_all(run, listed, &mut missing).await {
+        Ok(()) => {}
+        Err(error @ ImportFailure::Catalog(CatalogError::ActionUndone)) => return Err(error),
+        // Earlier pages stay withdrawn, and no later import would name them.
+        Err(error) => {
+            tracing::warn!(%error, "cannot finish comparing the catalog with a complete file");
+            missing.failure = Some(INTERRUPTED.to_owned());
+        }
     }
-    Some(missing)
+    Ok(Some(missing))
 }
 
 async fn compare_all(

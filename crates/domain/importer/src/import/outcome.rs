@@ -134,6 +134,16 @@ impl Planned {
         }
     }
 
+    /// Adds a warning to the row of each of these SKUs.
+    pub(super) fn warn_of(&mut self, kind: &'static str, skus: Vec<String>) {
+        for sku in skus {
+            let mut rows = self.rows.iter();
+            let own = rows.find(|(row, _)| row.sku.as_ref() == Some(&sku));
+            let line = own.or(self.rows.first()).map_or(0, |(row, _)| row.line);
+            self.warnings.push((line, kind, sku));
+        }
+    }
+
     pub(super) fn is_rejected(&self) -> bool {
         self.rows.is_empty()
     }

@@ -271,12 +271,7 @@ pub(super) fn find(
     for variant in &write.variants {
         if let Some(raised) = variant.raised_price(markets, code, now) {
             let line = lines.get(&Some(&*raised.sku)).copied();
-            let example = format!(
-                "{}: {} to {}",
-                label(&raised.sku, raised.market.as_deref()),
-                raised.before.decimal,
-                raised.after.decimal
-            );
+            let example = raised.to_string();
             found.push((line.unwrap_or(first_line), "raised_price", example));
         }
     }

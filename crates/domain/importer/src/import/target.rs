@@ -4,7 +4,6 @@ use std::io;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use serde_json::Value;
 use stanchion_catalog::{CatalogError, Write};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::Tx;
@@ -47,7 +46,8 @@ pub enum StatedQuantity {
 /// Stock and images of imported products, which other crates own. In a dry run, no method may
 /// write.
 ///
-/// [`CatalogError::Store`] ends the import. Any other error rejects only the rows of its product.
+/// An error that [stops all writes](CatalogError::stops_all_writes) ends the import. Any other one
+/// rejects only the rows of its product.
 #[async_trait]
 pub trait ImportTarget: Send + Sync {
     /// Checks that the import can continue.
@@ -56,9 +56,13 @@ pub trait ImportTarget: Send + Sync {
     /// Returns the collector for the changes that a dry run finds.
     fn preview(&self) -> &Preview;
 
-    /// Removes the unknown fields from a line of NDJSON that is a response of the API, which a
-    /// newer release may have written. Returns their names for the report, if there were any.
-    fn remove_unknown_fields(&self, line: &mut Value) -> Result<Option<String>, CatalogError>;
+    /// Lists the SKUs whose quantity a write sets to 0 by turning tracking on, unless `stocks`
+    /// replace it. Call it before [`ImportTarget::store`].
+    async fn cleared_skus(
+        &self,
+        write: &Write,
+        stocks: &[&StatedStock],
+    ) -> Result<Vec<String>, CatalogError>;
 
     /// Stores one write that [reaches the stock](Write::reaches_stock), together with the stock of
     /// its new variants. `stocks` has all that the file says about the product. Returns `false` if

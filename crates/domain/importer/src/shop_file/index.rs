@@ -5,6 +5,7 @@ use std::io::{Read, Seek};
 
 use stanchion_catalog::{normalize_sku, slugify};
 
+use super::large_descriptions::BoundedRow;
 use super::table::{OPEN_QUOTE, Place, Row, Table};
 use super::values::{clip, join, last_mark, one_line};
 use super::{ShopFileError, Warnings};
@@ -136,6 +137,7 @@ impl Index {
                 index.damaged.push_back((table.row, reason));
                 continue;
             }
+            let row = BoundedRow::new(table, row).row;
             let cells = row.cells.iter().take(width).collect::<Vec<_>>().join("\0");
             // A row without a handle and a name continues the product above it, so it can equal a
             // row of another product.

@@ -2,6 +2,8 @@
 
 use std::io::{Read, Seek};
 
+use stanchion_catalog::limits::MAX_RAW_DESCRIPTION_BYTES;
+
 use super::ShopFileError;
 use super::sheet::{cells, line};
 use super::table::{OPEN_QUOTE, Table};
@@ -47,6 +49,11 @@ pub fn read_plain_rows<const N: usize>(
             || row.cells.iter().skip(headers.len()).any(is_filled)
         {
             "its cells do not fit the header, so check its quotes, and whether the file is complete"
+        } else if columns
+            .iter()
+            .any(|at| row.cells[*at].len() > MAX_RAW_DESCRIPTION_BYTES)
+        {
+            "a cell has more than 1 MiB, so shorten it, or check its quotes"
         } else {
             visit(
                 row.place.0,

@@ -15,7 +15,7 @@ use super::draft::{AttributeCell, AttributeCells, Categories, Description, Produ
 use super::index::{Index, handle, hash, sku};
 use super::prices::Cell;
 use super::table::Row;
-use super::values::{self, clip, join, list, one_line, paragraphs};
+use super::values::{self, Markup, clip, join, list, one_line, paragraphs};
 use super::{MAX_GALLERY, Warnings};
 use crate::plan::ImageLink;
 
@@ -121,8 +121,8 @@ impl Mapper {
         }
     }
 
-    /// Converts a description to its text, and to sanitized HTML if it has a tag.
-    pub(super) fn description_part(&mut self, row: &Row, cell: &str) -> (String, Option<String>) {
+    /// Converts a description to its text and its markup.
+    pub(super) fn description_part(&mut self, row: &Row, cell: &str) -> (String, Markup) {
         for kind in values::losses(cell) {
             self.warnings.add(row, kind, row.text("name"));
         }
@@ -143,8 +143,10 @@ impl Mapper {
             parts.remove(0);
         }
         // A part that is only an image has no text.
-        parts.retain(|(text, html)| {
-            !text.is_empty() || html.as_ref().is_some_and(|html| !html.is_empty())
+        parts.retain(|(text, markup)| match markup {
+            Markup::Plain => !text.is_empty(),
+            Markup::Sanitized(html) => !text.is_empty() || !html.is_empty(),
+            Markup::TooLarge => true,
         });
         let texts = parts
             .iter()
@@ -152,11 +154,19 @@ impl Mapper {
             .filter(|text| !text.is_empty());
         let text = self.shorten(head, &join(texts, "\n\n"), MAX_DESCRIPTION);
         let mut html = None;
-        if parts.iter().any(|part| part.1.is_some()) {
-            let marked_up = parts.into_iter().map(|(text, html)| {
-                html.unwrap_or_else(|| paragraphs(&html_escape::encode_text(&text)))
+        if parts.iter().any(|part| !matches!(part.1, Markup::Plain)) {
+            let marked_up = parts.into_iter().map(|(text, markup)| match markup {
+                Markup::Plain => {
+                    // Escaping multiplies the length, and a longer text could not fit anyway.
+                    let text = clip(&text, MAX_DESCRIPTION_HTML);
+                    Some(paragraphs(&html_escape::encode_text(text)))
+                }
+                Markup::Sanitized(html) => Some(html),
+                Markup::TooLarge => None,
             });
-            html = html::sanitize(&join(marked_up, "\n\n"))
+            html = marked_up
+                .collect::<Option<Vec<_>>>()
+                .and_then(|parts| html::sanitize(&parts.join("\n\n")))
                 .filter(|html| html.chars().count() <= MAX_DESCRIPTION_HTML);
             if html.is_none() {
                 self.warnings.add(head, "shortened", head.text("name"));

@@ -9,6 +9,7 @@ use stanchion_catalog::{Markets, currency};
 
 use super::draft::{KnownColumns, ProductRows, Shape, ShopProduct};
 use super::index::{Entry, Index, bad_row, handle};
+use super::large_descriptions::{BoundedRow, TOO_LARGE};
 use super::markets::named_markets;
 use super::product::Mapper;
 use super::table::{Row, Table};
@@ -63,7 +64,7 @@ impl<R: Read + Seek> Reader<R> {
         let columns = table.columns.clone();
         if let Some((at, first)) = columns.guessed.zip(index.entries.front()) {
             warnings.add(
-                &table.row_at(first.place)?,
+                &BoundedRow::read(&mut table, first.place)?.row,
                 "columns_by_position",
                 &columns.headers[at],
             );
@@ -133,7 +134,18 @@ impl<R: Read + Seek> Reader<R> {
             .find(|entry| entry.is_head)
             .copied()
             .unwrap_or(first);
-        let (mut rows, mut family) = self.read_head(head, &entries)?;
+        let BoundedRow { row, is_too_large } = BoundedRow::read(&mut self.table, head.place)?;
+        if is_too_large {
+            // Without their product's row, the others would create a product without a name.
+            let rest = entries.iter().filter(|entry| entry.place.0 != head.place.0);
+            let damaged = &mut self.mapper.index.damaged;
+            damaged.extend(rest.map(|entry| (entry.place.0, TOO_LARGE)));
+            return Ok(Some(ShopProduct {
+                rows: None,
+                rejected: vec![bad_row(head.place.0, TOO_LARGE)],
+            }));
+        }
+        let (mut rows, mut family) = self.read_head(row, head, &entries)?;
         entries.retain(|entry| entry.is_variant);
         if entries.is_empty() {
             entries.push(head);
@@ -171,14 +183,13 @@ impl<R: Read + Seek> Reader<R> {
         }))
     }
 
-    /// Reads everything but the variants. `head_entry` is the product's own row, or else its first
-    /// one.
+    /// Reads everything but the variants. `head` is the product's own row, or else its first one.
     fn read_head(
         &mut self,
+        head: Row,
         head_entry: Entry,
         entries: &[Entry],
     ) -> Result<(ProductRows, Family), ShopFileError> {
-        let head = self.table.row_at(head_entry.place)?;
         let is_shopify = head.is_shopify();
         let shape = shape(
             &head,
@@ -256,7 +267,7 @@ impl<R: Read + Seek> Reader<R> {
     fn shopify_gallery(&mut self, entries: &[Entry]) -> Result<Vec<ImageLink>, ShopFileError> {
         let mut images: Vec<(u32, ImageLink)> = Vec::new();
         for entry in entries {
-            let row = self.table.row_at(entry.place)?;
+            let row = BoundedRow::read(&mut self.table, entry.place)?.row;
             let position = row.text("position").parse().unwrap_or(u32::MAX);
             for image in self.mapper.images(&row) {
                 if images.len() <= MAX_GALLERY
@@ -289,7 +300,12 @@ impl<R: Read + Seek> Reader<R> {
                     .push_back((entry.place.0, NO_ROOM));
                 continue;
             }
-            let row = self.table.row_at(entry.place)?;
+            let BoundedRow { row, is_too_large } = BoundedRow::read(&mut self.table, entry.place)?;
+            // Shopify's variants have no description of their own.
+            if is_too_large && !row.is_shopify() {
+                rejected.push(bad_row(entry.place.0, TOO_LARGE));
+                continue;
+            }
             match self.mapper.variant(family, &row) {
                 Ok(variant) => {
                     bytes += variant.bytes();

@@ -11,6 +11,7 @@
 pub(super) mod cells;
 mod columns;
 mod export;
+pub(super) mod formulas;
 mod product;
 mod row;
 
@@ -18,6 +19,7 @@ use std::collections::{HashMap, HashSet};
 use std::io::{self, Read, Seek};
 use std::sync::Arc;
 
+use stanchion_catalog::limits::MAX_RAW_DESCRIPTION_BYTES;
 use stanchion_catalog::{Catalog, CatalogError, FieldError, check_sku, is_slug};
 use stanchion_kernel::{Timestamp, Uuid};
 
@@ -284,6 +286,13 @@ impl<R: Read + Seek> Sheet<R> {
         }
         if row.has_open_quote {
             return Err(Reason::NotAProduct(OPEN_QUOTE.to_owned()));
+        }
+        // No field can be that long, and checking one takes several copies of it.
+        let mut cells = self.columns.iter().zip(&row.cells);
+        let is_large = |cell: &str| cell.len() > MAX_RAW_DESCRIPTION_BYTES;
+        if let Some((column, _)) = cells.find(|(name, cell)| !name.is_empty() && is_large(cell)) {
+            let message = "has more than 1 MiB: shorten it, or check its quotes";
+            return Err(Reason::Invalid(vec![row::error(column, message)]));
         }
         let filled = |name: &str| {
             let at = self.columns.iter().position(|column| column == name)?;

@@ -3,12 +3,14 @@
 
 use std::collections::{BTreeSet, HashSet};
 use std::io::{self, Cursor, Read, Seek, SeekFrom};
+use std::mem;
 use std::sync::Arc;
 
 use csv::{ByteRecord, Position, ReaderBuilder, StringRecord};
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 
 use super::columns::{Columns, Custom, OPTION};
+use super::sheet::formulas;
 use super::unread::Unread;
 use super::values::{clip, flag, join, one_line};
 use super::{DETECT_BYTES, Format, Mapping, Report, ShopFileError, Warnings};
@@ -20,6 +22,11 @@ const MAX_ROWS: u32 = 2_000_000;
 const MAX_OWN_COLUMNS: usize = 2_000;
 /// Largest size of a row. Descriptions can contain whole images.
 const MAX_ROW_BYTES: usize = 16 << 20;
+/// First size of the buffer. The parser doubles it, and so reaches just over [`MAX_ROW_BYTES`].
+/// With a power of two, the longest rows would take twice that.
+const FIRST_ROW_BYTES: usize = 520;
+/// Largest size of a row that is copied out of the parser's buffer.
+const MAX_COPIED_BYTES: usize = 1 << 20;
 /// Largest number of delimiters in a row. The parser needs eight bytes for each cell, even an empty
 /// one.
 const MAX_DELIMITERS: usize = 1_000_000;
@@ -82,7 +89,7 @@ pub(super) fn header(
     };
     let headers: Vec<_> = record
         .iter()
-        .map(|header| decode(header.trim_ascii()))
+        .map(|header| formulas::unescape(&decode(header.trim_ascii())).into_owned())
         .collect();
     let has_header = |name: &str| headers.iter().any(|own| own.eq_ignore_ascii_case(name));
     if has_header("Identification") && has_header("Translated content") {
@@ -292,6 +299,9 @@ pub(super) struct Table<R> {
     parts: Vec<Part<R>>,
     /// Index of the file that is being read.
     part: u32,
+    /// What the parser writes to. Growing it takes twice its size, which the allocator does not
+    /// return at once, so all rows and all passes share it.
+    buffer: ByteRecord,
     /// The columns of the first file.
     pub columns: Arc<Columns>,
     /// Whether all rows have been read once.
@@ -345,6 +355,7 @@ impl<R: Read + Seek> Table<R> {
         Ok(Self {
             parts,
             part: 0,
+            buffer: ByteRecord::with_capacity(FIRST_ROW_BYTES, 0),
             columns,
             is_inspected: false,
             warnings: Warnings::default(),
@@ -394,8 +405,7 @@ impl<R: Read + Seek> Table<R> {
 
     pub(super) fn next_row(&mut self) -> Result<Option<Row>, ShopFileError> {
         let mut place = self.next_place();
-        let mut record = ByteRecord::with_capacity(512, self.columns.headers.len());
-        while !self.parts[self.part as usize].read(place.0, &mut record)? {
+        while !self.parts[self.part as usize].read(place.0, &mut self.buffer)? {
             let ended = &self.parts[self.part as usize];
             ended.check_amounts()?;
             if !self.is_inspected && !ended.filled.contains(&true) {
@@ -415,7 +425,7 @@ impl<R: Read + Seek> Table<R> {
             let reason = "the file has more than 2,000,000 rows: import it in parts";
             return Err(ShopFileError::Invalid(reason.to_owned()));
         }
-        let cells = StringRecord::from_byte_record(record);
+        let cells = StringRecord::from_byte_record(self.take_record());
         let part = &mut self.parts[self.part as usize];
         let source = part.parser.get_ref();
         let row = Row {
@@ -434,6 +444,23 @@ impl<R: Read + Seek> Table<R> {
             part.inspect(&row);
         }
         Ok(Some(row))
+    }
+
+    /// Returns the record that was read last. A large one takes the buffer with it.
+    fn take_record(&mut self) -> ByteRecord {
+        let bytes = self.buffer.as_slice().len();
+        if bytes > MAX_COPIED_BYTES {
+            let empty = ByteRecord::with_capacity(FIRST_ROW_BYTES, 0);
+            return mem::replace(&mut self.buffer, empty);
+        }
+        let mut copy = ByteRecord::with_capacity(bytes, self.buffer.len());
+        copy.extend(&self.buffer);
+        copy
+    }
+
+    /// Takes the buffer back from a large row.
+    pub(super) fn reuse(&mut self, cells: StringRecord) {
+        self.buffer = cells.into_byte_record();
     }
 
     /// Returns the place of the row that will be read next.

@@ -99,9 +99,18 @@ pub(super) fn list(text: &str) -> Vec<String> {
     items.filter(|item| !item.is_empty()).collect()
 }
 
-/// Converts a cell with HTML to its text, and to sanitized HTML if it has a tag. `is_wordpress`
-/// keeps line breaks and removes shortcodes.
-pub(super) fn description(cell: &str, is_wordpress: bool) -> (String, Option<String>) {
+/// The formatted form of a description.
+pub(super) enum Markup {
+    /// The description has no tag.
+    Plain,
+    Sanitized(String),
+    /// The sanitizer has refused it.
+    TooLarge,
+}
+
+/// Converts a cell with HTML to its text and its markup. `is_wordpress` keeps line breaks and
+/// removes shortcodes.
+pub(super) fn description(cell: &str, is_wordpress: bool) -> (String, Markup) {
     let cell = if is_wordpress {
         without_shortcodes(cell)
     } else {
@@ -111,7 +120,7 @@ pub(super) fn description(cell: &str, is_wordpress: bool) -> (String, Option<Str
     let is_tag =
         |rest: &str| rest.starts_with(|c: char| c.is_ascii_alphabetic()) && rest.contains('>');
     if !cell.split('<').skip(1).any(is_tag) {
-        return (text, None);
+        return (text, Markup::Plain);
     }
     let formatted = html::sanitize(&if is_wordpress {
         paragraphs(&cell)
@@ -121,7 +130,10 @@ pub(super) fn description(cell: &str, is_wordpress: bool) -> (String, Option<Str
     // Empty lines separate the short description from the long one.
     let without_empty_lines =
         |html: String| join(html.lines().filter(|line| !line.trim().is_empty()), "\n");
-    (text, formatted.map(without_empty_lines))
+    match formatted {
+        Some(html) => (text, Markup::Sanitized(without_empty_lines(html))),
+        None => (text, Markup::TooLarge),
+    }
 }
 
 /// Lists the kinds of warnings for the content that [`description`] removes, or whose meaning it

@@ -116,16 +116,23 @@ async fn an_export_changes_nothing_in_its_shop_and_recreates_it_in_an_empty_one(
 }
 
 #[tokio::test]
-async fn a_cell_with_any_usual_delimiter_is_quoted() {
+async fn no_delimiter_within_a_cell_starts_a_formula() {
     let subject = Subject::sqlite().await;
-    let product = json!({"name": "Mug;=1+1;", "currency": "EUR", "description": "Tall\t=2+2",
+    let product = json!({"name": "Mug;=1+1;", "currency": "EUR", "description": "Tall\t=2+2\n=5+5\n- wide",
         "variants": [{"sku": "A", "regular_price": 5, "options": {"Size;=3+3": "b,=4+4"}}]});
     assert_eq!(subject.import(product.to_string()).await.1, []);
     let file = export(&subject).await;
-    for cell in ["Mug;=1+1;", "Tall\t=2+2", "option:Size;=3+3", "b,=4+4"] {
+    for cell in [
+        "Mug;'=1+1;",
+        "Tall\t'=2+2\n'=5+5\n'- wide",
+        "option:Size;'=3+3",
+        "b,=4+4",
+    ] {
         assert!(file.contains(&format!(",\"{cell}\"")), "{cell}: {file}");
     }
     assert_eq!(counts(&subject, &file).await, [0, 0, 1, 0]);
+    let saved_by_spreadsheet = file.replace('\t', " ");
+    assert_eq!(counts(&subject, &saved_by_spreadsheet).await, [0, 0, 1, 0]);
 }
 
 #[tokio::test]
@@ -145,7 +152,7 @@ async fn an_edit_between_the_quotes_of_an_export_does_not_store_them() {
 
 /// Texts made of the characters and words that mean something in our CSV or to a spreadsheet.
 fn text() -> impl Strategy<Value = String> {
-    r#"([|"',;=:/\\ -]| \| |""|38|1\.5|007|true|null|a|é|\PC){0,4}"#
+    r#"([|"',;=:/\\ -]| \| |""|;=|;'-|38|1\.5|007|true|null|a|é|\PC){0,4}"#
 }
 
 fn attribute() -> impl Strategy<Value = Value> {

@@ -508,6 +508,42 @@ fn products_and_rows_are_bounded() {
 }
 
 #[test]
+fn a_large_description_gives_the_same_result_as_with_a_small_inline_image() {
+    let woocommerce = "Type,SKU,Name,Regular price,Short description,Description\nsimple,A,A,1,";
+    for start in ["Handle,Title,Price,Body (HTML)\na,A,1", woocommerce] {
+        let [small, large] = [1, 14_000].map(|lines| {
+            let image = format!("{}+/==\n", "QUJD".repeat(18)).repeat(lines);
+            let html = format!("<p>Soft <img alt=Wool src='data:image/png;base64,{image}'> wool");
+            let fields = created(&format!("{start},\"{html}\"\n")).remove(0).fields;
+            (fields.description, fields.description_html)
+        });
+        assert_eq!(small.0, "Soft wool");
+        assert_eq!(large, small);
+    }
+}
+
+#[test]
+fn a_description_beyond_the_limit_rejects_only_its_own_product_or_variation() {
+    let text = "a".repeat((1 << 20) + 1);
+    let shopify = format!(
+        "Handle,Title,Body (HTML),Option1 Value,Price\na,A,{text},S,1\na,,,M,1\nb,B,Soft,,1\n"
+    );
+    let woocommerce = format!(
+        "Type,SKU,Name,Parent,Regular price,Short description,Description\n\
+        variable,A,A,,,,\nvariation,A1,A,A,1,,{text}\nvariation,A2,A,A,1,,\n"
+    );
+    for (file, lines) in [(shopify, vec![2, 3]), (woocommerce, vec![3])] {
+        let (drafts, report) = read(file.as_bytes(), "EUR").unwrap();
+        let plans = drafts.iter().map(|draft| draft.plan_for(&[]));
+        let rejected: Vec<_> = plans.flat_map(|plan| plan.rejected).collect();
+        let numbers: Vec<_> = rejected.iter().map(|row| row.line).collect();
+        assert_eq!(numbers, lines);
+        assert!(format!("{rejected:?}").contains("more than 1 MiB"));
+        assert_eq!((report.products, report.variants), (1, 1));
+    }
+}
+
+#[test]
 fn no_value_in_any_cell_makes_an_invalid_product() {
     let words = |end: &str| (0..70).map(|n| format!("{n}{end}")).collect();
     let mut values = vec!["İ".repeat(10_001), words(","), words("a >"), "9".repeat(12)];

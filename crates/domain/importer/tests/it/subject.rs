@@ -208,8 +208,12 @@ impl ImportTarget for CatalogOnly {
         &self.1
     }
 
-    fn remove_unknown_fields(&self, _: &mut Value) -> Result<Option<String>, CatalogError> {
-        Ok(None)
+    async fn cleared_skus(
+        &self,
+        _: &Write,
+        _: &[&StatedStock],
+    ) -> Result<Vec<String>, CatalogError> {
+        Ok(Vec::new())
     }
 
     async fn store(&self, write: Arc<[Write]>, _: &[&StatedStock]) -> Result<bool, CatalogError> {

@@ -259,11 +259,15 @@ fn meets(product: &Product, variant: &Variant, rule: &Rule) -> bool {
 
 /// Returns the values of filters that no active variant has.
 fn unmatched(catalog: &Catalog, rules: &Rules, query: &Query) -> BTreeSet<FilterValue> {
-    let plain = query
+    let adds_any = |rule: &Rule| {
+        let mut products = catalog.values();
+        products.any(|product| active(product).any(|variant| meets(product, variant, rule)))
+    };
+    let unfilled = query
         .categories
         .iter()
-        .filter(|key| !rules.contains_key(*key));
-    let mut wanted: BTreeSet<_> = plain.cloned().map(FilterValue::Category).collect();
+        .filter(|key| !rules.get(*key).is_some_and(adds_any));
+    let mut wanted: BTreeSet<_> = unfilled.cloned().map(FilterValue::Category).collect();
     for (name, values) in &query.attributes {
         for value in values {
             wanted.insert(FilterValue::Attribute(name.clone(), value.clone()));
@@ -441,7 +445,7 @@ fn a_rule_follows_the_stock_without_a_commit() {
 }
 
 #[test]
-fn a_query_without_newer_filters_has_the_fingerprint_of_the_previous_release() {
+fn a_query_keeps_its_fingerprint_so_that_cursors_survive_an_upgrade() {
     let released = concat!(
         r#"{"text":"mug","includes_weak_matches":false,"statuses":["active"],"skus":[],"slugs":[],"categories":[],"attributes":{},"#,
         r#""price_min":null,"price_max":null,"in_stock":null,"has_image":null,"sort":"Relevance"}"#,

@@ -5,6 +5,7 @@
 //! planned again and written alone, so one locked, invalid or damaged product cannot hold up the
 //! others. Only an outage of the whole database makes a run wait.
 
+mod access;
 pub(crate) mod preview;
 mod stock;
 
@@ -85,6 +86,10 @@ impl Products {
         let ids = self.shop.catalog().next_products(&run).await?;
         if ids.is_empty() {
             return self.commit_steps(&mut run, &[]).await?;
+        }
+        if let Some(reason) = access::reason_to_stop(&self.shop.host().store, &run).await? {
+            tracing::info!(action = %run.action.id, reason, "stopping an action");
+            return Ok(self.shop.catalog().stop_run(&run, reason).await?);
         }
         let Ok(batch) = self.plan_batch(&run.task, &ids, None).await else {
             return self.isolate_failure(&mut run, &ids).await;

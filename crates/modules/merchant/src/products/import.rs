@@ -66,7 +66,7 @@ impl Products {
             .shared
             .importer
             .with_catalog(products.shop.catalog().clone());
-        let target = Arc::new(Target::new(products, options.dry_run, can_write_stock));
+        let target = Arc::new(Target::new(products, &options, can_write_stock));
         let inner = Arc::clone(&self.shared);
         let barrier = (!options.dry_run).then(|| self.shop.host().store.barrier());
         let import: BoxFuture<'static, Result<ImportReport, ImportError>> = Box::pin(async move {
@@ -127,8 +127,8 @@ fn invalid(pointer: &str, message: String) -> CatalogError {
     FieldError::new(pointer, message).into()
 }
 
-/// Converts an error for the writer of the import, which continues after any but
-/// [`CatalogError::Store`].
+/// Converts an error for the writer of the import, which continues unless that
+/// [stops all writes](CatalogError::stops_all_writes).
 pub(crate) fn to_catalog(error: impl Into<ShopError>) -> CatalogError {
     match error.into() {
         ShopError::Catalog(error) => error,

@@ -1,4 +1,4 @@
-//! Writes a product together with its effects on the stock, all or nothing.
+//! Writes a product together with its effects on the stock and the images, all or nothing.
 //!
 //! Most edits concern only the catalog. They read the product without a lock, and write it in a
 //! shared transaction if it is still the same. All others, and an edit that has lost that race,
@@ -16,6 +16,7 @@ use stanchion_catalog::{
     CatalogError, Component, FieldError, Precondition, Product, ProductEdit, ProductKey, Saved,
     VariantWrite, Write,
 };
+use stanchion_images::delete_images;
 use stanchion_kernel::Uuid;
 use stanchion_shop::ShopError;
 use stanchion_stock::{Configure, Count, Line};
@@ -57,30 +58,31 @@ impl Products {
         let markets = self.markets_for(edit).await?;
         let locales = self.locales_for(edit).await?;
         let plan = |current: &Product| {
-            let input = edit.apply_in(
-                &markets,
-                &locales,
-                Some(current),
-                precondition,
-                self.shop.host().clock.now(),
-            )?;
+            let now = self.shop.host().clock.now();
+            let input = edit.apply_in(&markets, &locales, Some(current), precondition, now)?;
             let counts = Counts::of(edit, &input)?;
             let write = catalog.prepare(Some(current), input)?;
             if let Some(write) = &write {
                 write.check_conversions(&markets, current.currency())?;
+                if !edit.force {
+                    write.check_running_sales(&markets, current.currency(), now)?;
+                }
             }
             let write = write.map(|write| Arc::from([write]));
             Ok::<_, CatalogError>(Plan { write, counts })
         };
         let read = catalog.find_stored_product(key).await?;
-        let read = read.ok_or(CatalogError::NotFound)?;
+        let mut read = read.ok_or(CatalogError::NotFound)?;
+        let images = edit.removed_images(&read)?;
+        read.drop_images(&images);
         let first = plan(&read)?;
+        let needs_lock = !first.counts.is_empty() || !images.is_empty();
         match &first.write {
-            None if first.counts.is_empty() => {
+            None if !needs_lock => {
                 let written = Written::from(&read);
                 return Ok((read, written));
             }
-            Some(writes) if first.counts.is_empty() && !writes[0].reaches_stock() => {
+            Some(writes) if !needs_lock && !writes[0].reaches_stock() => {
                 if let Some((saved, _)) = self.shared.writes.write(&writes[0], None).await? {
                     self.forget_statuses(&read.variants);
                     let product = writes[0].applied_to(Some(read), saved);
@@ -100,6 +102,11 @@ impl Products {
             let mut tx = self.shop.begin().await?;
             if changes_bundles {
                 lock_bundles(&mut tx).await?;
+            }
+            if !images.is_empty() {
+                let locked = catalog.lock_images(&mut tx, read.id).await?;
+                let images = edit.removed_images(locked.product())?;
+                delete_images(catalog, &mut tx, locked, &images).await?;
             }
             let mut product = catalog.lock_product(&mut tx, read.id).await?;
             let Plan { write, counts } = plan(&product)?;
@@ -237,17 +244,20 @@ impl Products {
         Ok(Some(Stored { saved, bundles }))
     }
 
-    /// Gives unshipped orders their units of the variants that are tracked from now on. Before the
-    /// counts of the same transaction, this would announce a shortage that never exists.
+    /// Gives unshipped orders their units of the variants that are tracked from now on, or that
+    /// now consist of others, and clears the quantities that untracked shipments have outdated.
+    /// Before the counts of the same transaction, this would announce a shortage that never exists.
     pub(super) async fn start_tracking(&self, tx: &mut Tx, write: &Write) -> Result<(), ShopError> {
         let tracked: Vec<_> = write
             .variants
             .iter()
-            .filter(|variant| variant.starts_tracking())
+            .filter(|variant| variant.starts_tracking() || becomes_bundle_untracked(variant))
             .map(|variant| variant.fields.sku.clone())
             .collect();
         if !tracked.is_empty() {
-            self.shop.stock().start_counting(&tracked, tx).await?;
+            let stock = self.shop.stock();
+            stock.start_counting(&tracked, tx).await?;
+            stock.clear_outdated_quantities(&tracked, tx).await?;
         }
         Ok(())
     }
@@ -333,6 +343,13 @@ impl Products {
         }
         Ok(ids.into_iter().collect())
     }
+}
+
+/// Whether an untracked variant becomes a bundle. Unlike a tracked one, it can have open orders.
+fn becomes_bundle_untracked(variant: &VariantWrite) -> bool {
+    let before = variant.before.as_ref();
+    !variant.fields.components.is_empty()
+        && before.is_some_and(|before| !before.track_stock && before.components.is_empty())
 }
 
 /// The error for a write that was skipped because its product has another version.

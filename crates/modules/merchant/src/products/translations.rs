@@ -232,7 +232,7 @@ impl Products {
                 .unwrap_or_else(|error| (None, vec![Outcome::failed(&error); entries.len()]));
             writes.extend(write);
             all_outcomes.push(outcomes);
-            // Sanitizing HTML takes a while, and shoppers share this thread.
+            // Checking a large product takes a while, and shoppers share this thread.
             tokio::task::yield_now().await;
         }
         if !writes.is_empty() {
@@ -294,7 +294,7 @@ fn to_rejection(error: &ShopError) -> Option<Outcome> {
     match (error, error.of_store()) {
         (_, Some(StoreError::Conflict(_) | StoreError::Busy(_)))
         | (ShopError::Catalog(CatalogError::VersionChanged { .. }), _) => Some(busy()),
-        (ShopError::Catalog(error), None) => Some(Outcome::failed(error)),
+        (ShopError::Catalog(error), _) if !error.stops_all_writes() => Some(Outcome::failed(error)),
         _ => None,
     }
 }

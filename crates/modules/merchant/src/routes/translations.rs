@@ -21,7 +21,7 @@ use stanchion_shop::problems::{PageProblems, from_file, to_problem};
 use stanchion_web::auth::Caller;
 use stanchion_web::body;
 use stanchion_web::extract::{
-    PageSize, Parameters, Query, QueryParameters, Strict, media_type, require_media_type, unknown,
+    PageSize, Query, QueryParameters, Strict, media_type, require_media_type,
 };
 use stanchion_web::problem::{Problem, ProblemKind};
 use tokio_util::io::StreamReader;
@@ -200,13 +200,8 @@ async fn download(merchant: Arc<Merchant>, filter: RowFilter) -> Result<Response
 pub(crate) async fn save_translations(
     State(merchant): State<Arc<Merchant>>,
     caller: Caller,
-    parameters: Parameters,
     request: Request,
 ) -> Result<Json<TranslationReport>, Problem> {
-    // Someone who knows the import could expect `dry_run` to work here.
-    if let Some((name, _)) = parameters.into_iter().next() {
-        return Err(unknown(&name));
-    }
     require_media_type(request.headers(), &MEDIA_TYPES)?;
     let is_json = media_type(request.headers()).0 == JSON;
     let (upload, _turn) = if is_json {

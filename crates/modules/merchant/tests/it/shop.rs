@@ -122,7 +122,7 @@ impl Shop {
     /// Names of the files in the object store, without the one that contains its owner.
     pub(crate) fn stored_files(&self) -> Vec<String> {
         let mut files = self.files("media");
-        files.retain(|name| name != "OWNER");
+        files.retain(|name| name != "OWNER" && name != "ID");
         files
     }
 

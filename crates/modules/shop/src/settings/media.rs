@@ -56,8 +56,8 @@ section! {
         jpeg_quality: u8 = Recipe::default().jpeg_quality, Integer(1..=100);
         /// Quality of WebP renditions.
         webp_quality: u8 = Recipe::default().webp_quality, Integer(1..=100);
-        /// Whether unused objects are deleted. Set it to `false` on a copy of the database that a
-        /// disk snapshot or a physical backup created, if the copy uses the same `media.store`.
+        /// Whether unused objects are deleted. Set it to `false` on a disk snapshot of the database
+        /// that starts with the same `media.store` while the original is stopped.
         collect: bool = true, Boolean;
         /// How long an object is kept once nothing refers to it. Its URL works until then.
         collect_grace_seconds: u64 = 3_600, Integer(1..=31_536_000);
@@ -65,12 +65,12 @@ section! {
 }
 
 impl MediaSection {
-    /// Opens the object store.
+    /// Opens the object store. A missing directory is created only for a shop without images.
     ///
     /// # Errors
     /// If `store` is invalid or needs a feature that this build lacks.
-    pub fn objects(&self, store: &Store) -> anyhow::Result<Objects> {
-        let objects = Objects::open(store, self.store.reveal(), &variables());
+    pub async fn objects(&self, store: &Store) -> anyhow::Result<Objects> {
+        let objects = Objects::attach(store, self.store.reveal(), &variables()).await;
         let objects = objects.with_context(|| format!("cannot open {}", self.store))?;
         Ok(objects.with_timeout(Duration::from_millis(self.store_timeout_ms)))
     }

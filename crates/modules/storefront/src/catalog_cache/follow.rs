@@ -9,6 +9,7 @@ use stanchion_catalog::{
     CATEGORY_TOPIC, LOCALE_TOPIC, MARKET_TOPIC, ProductState, SAME_BREADCRUMBS, TOPIC,
 };
 use stanchion_kernel::Uuid;
+use stanchion_stock::COMPONENT_TOPIC;
 use stanchion_store::feed::{Entry, Kind};
 use stanchion_store::query::{Query, Row};
 use stanchion_store::{Reserved, Store, StoreError};
@@ -145,7 +146,7 @@ impl SupplyChanges {
         let mut changes = Self::default();
         for entry in entries {
             let change = &entry.change;
-            if change.topic == stanchion_stock::TOPIC {
+            if change.topic == stanchion_stock::TOPIC || change.topic == COMPONENT_TOPIC {
                 changes.skus.push(change.key.clone());
             } else if ProductState::of(change).is_some_and(|state| state.concerns_bundles) {
                 changes.products.extend(change.key.parse::<Uuid>().ok());

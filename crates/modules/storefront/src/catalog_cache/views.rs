@@ -15,7 +15,7 @@ use stanchion_web::conditional::body_hash;
 use stanchion_web::{CompressOnce, Problem};
 
 use super::{CachedProduct, CatalogCache, PageKey, json};
-use crate::ProductPage;
+use crate::page::ProductPage;
 
 /// [`ViewInputs`] as JSON, and its hash. Both are empty for most products of a shop without markets
 /// and locales.

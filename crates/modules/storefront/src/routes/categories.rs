@@ -1,3 +1,4 @@
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::Json;
@@ -17,6 +18,7 @@ use utoipa::{IntoParams, ToSchema};
 use super::cached_list::cached_list;
 use super::caching::{CacheHeaders, NO_STORE};
 use super::locale::read_fallbacks;
+use super::search::need_for_latest;
 use crate::problems::CategoryProblems;
 use crate::{Freshness, ListKey, Storefront, json};
 
@@ -40,11 +42,7 @@ pub(crate) struct ReadQuery {
     locale: Option<LanguageTag>,
 }
 
-impl QueryParameters for ReadQuery {
-    fn ignores(name: &str) -> bool {
-        name != "locale" && CategoryQuery::ignores(name)
-    }
-}
+impl QueryParameters for ReadQuery {}
 
 impl ReadQuery {
     /// Checks the parameters, and returns those that writes have too.
@@ -70,10 +68,24 @@ fn view(category: Category, query: CategoryQuery, locale: Option<&Fallbacks>) ->
     view
 }
 
+/// Returns the categories that shoppers see because of a rule. Editors see all categories anyway.
+async fn filled_by_rules(
+    storefront: &Storefront,
+    caller: &Caller,
+    request: &CacheHeaders,
+) -> Arc<BTreeSet<String>> {
+    if can_read_inactive(caller) {
+        return Arc::default();
+    }
+    let latest = need_for_latest(caller, request);
+    // Boxed, so that the middleware does not copy the state of a wait for the index.
+    Box::pin(storefront.search.filled_by_rules(latest)).await
+}
+
 /// List categories, sorted by key
 ///
-/// Callers without `catalog:write` see only categories that have an active product or a rule,
-/// directly or in a descendant, and only active products in `featured`.
+/// Callers without `catalog:write` see only categories that have an active product, directly, by
+/// their rule or in a descendant, and only active products in `featured`.
 #[utoipa::path(get, path = "/v1/categories", tag = "catalog", params(ReadQuery), responses(
     (status = 200, description = "All categories", body = CategoryList, headers(
         ("ETag" = String, description = "Hash of the body; send it in `If-None-Match` to get 304 if nothing has changed"),
@@ -100,11 +112,13 @@ pub(crate) async fn list_categories(
         ),
         None => None,
     };
+    let filled = filled_by_rules(&storefront, &caller, &request).await;
     let load = || {
         let locale = locale.clone();
+        let filled = Arc::clone(&filled);
         let catalog = storefront.shop.catalog().clone();
         async move {
-            let categories = catalog.list_categories(all).await?;
+            let categories = catalog.list_categories(all, &filled).await?;
             let items = categories
                 .into_iter()
                 .map(|category| view(category, shown, locale.as_ref()))
@@ -114,6 +128,7 @@ pub(crate) async fn list_categories(
     };
     let key = ListKey::Categories {
         all,
+        filled_by_rules: Arc::clone(&filled),
         details: query.details,
         locales: locale
             .as_ref()
@@ -136,13 +151,15 @@ pub(crate) async fn get_category(
     State(storefront): State<Arc<Storefront>>,
     CategoryKey(key): CategoryKey,
     caller: Caller,
+    request: CacheHeaders,
     Query(query): Query<ReadQuery>,
 ) -> Result<Json<CategoryView>, Problem> {
     let shown = query.check(&caller)?;
+    let filled = filled_by_rules(&storefront, &caller, &request).await;
     let categories = storefront
         .shop
         .catalog()
-        .list_categories(can_read_inactive(&caller))
+        .list_categories(can_read_inactive(&caller), &filled)
         .await
         .map_err(to_problem)?;
     // A slug leads to one category at most, so only a key can compete with it.

@@ -237,7 +237,7 @@ pub(crate) async fn search_products(
     })
 }
 
-fn need_for_latest(caller: &Caller, request: &CacheHeaders) -> Latest {
+pub(super) fn need_for_latest(caller: &Caller, request: &CacheHeaders) -> Latest {
     match request.freshness {
         _ if can_read_inactive(caller) => Latest::Required,
         Some(Freshness::Latest) => Latest::Required,
@@ -258,8 +258,7 @@ fn page<'a>(
         name: category_name(category, fallbacks).to_owned(),
         slug: category.slug.clone(),
     };
-    // A category without active products must look like one that does not exist, unless a rule
-    // makes it public.
+    // A category without active products must look like one that does not exist.
     let is_unmatched = categories.iter().any(|sent| {
         results
             .unmatched
@@ -268,7 +267,7 @@ fn page<'a>(
     let category = index
         .categories
         .find_only(categories)
-        .filter(|(category, _)| !is_unmatched || index.categories.is_always_public(&category.key))
+        .filter(|_| !is_unmatched)
         .map(|(category, _)| {
             let mut ancestors: Vec<_> = index.categories.ancestors(category).map(link).collect();
             ancestors.reverse();

@@ -26,7 +26,7 @@ impl Bundles {
         self.outdated.insert(sku);
     }
 
-    /// Notes that the level or the variant of a SKU has changed, which may be a component.
+    /// Notes that the stock or the variant of a SKU has changed, which may be a component.
     pub(super) fn sku_changed(&mut self, sku: &str) {
         self.outdated
             .extend(self.by_component.get(sku).into_iter().flatten().cloned());

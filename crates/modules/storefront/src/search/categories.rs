@@ -15,7 +15,7 @@ pub(crate) struct Categories {
     /// The key for each current or old slug.
     keys: HashMap<String, String>,
     /// Keys of the categories with a rule, and of their ancestors.
-    always_public: HashSet<String>,
+    with_rule_within: HashSet<String>,
 }
 
 /// Finds the best translation of a category's text.
@@ -48,7 +48,7 @@ impl Categories {
                 .insert(category.key.clone(), (category, featured));
         }
         let all = categories.by_key.values().map(|(category, _)| category);
-        categories.always_public = all
+        categories.with_rule_within = all
             .filter(|category| category.rule.is_some())
             .flat_map(|category| categories.ancestors(category).chain([category]))
             .map(|category| category.key.clone())
@@ -56,13 +56,16 @@ impl Categories {
         Ok(categories)
     }
 
-    /// Whether a rule makes a category public even while it is empty.
-    pub(crate) fn is_always_public(&self, key: &str) -> bool {
-        self.always_public.contains(key)
+    pub(super) fn has_rules(&self) -> bool {
+        !self.with_rule_within.is_empty()
     }
 
-    /// Returns the rules by the key of their category. One that only a later release understands
-    /// adds no products.
+    /// Whether a category or one of its descendants has a rule.
+    pub(super) fn has_rule_within(&self, key: &str) -> bool {
+        self.with_rule_within.contains(key)
+    }
+
+    /// Returns the rules by the key of their category. A damaged one adds no products.
     pub(super) fn rules(&self) -> BTreeMap<String, Rule> {
         let mut rules = BTreeMap::new();
         for (key, (category, _)) in &self.by_key {

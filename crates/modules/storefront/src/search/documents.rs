@@ -94,7 +94,7 @@ fn to_indexed(
     let name = texts.name.unwrap_or_else(|| fields.name.clone());
     let name_key = match fallbacks.and_then(|fallbacks| fallbacks.locales().first()) {
         Some(locale) => alphabetical_key(locale.tag.language(), &name),
-        // The original's cursors must also work on servers of other releases.
+        // The original is sorted like the lists from the database.
         None => sort_key(&name),
     };
     stanchion_search::Product {

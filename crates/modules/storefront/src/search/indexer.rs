@@ -384,6 +384,7 @@ impl<'a> Indexer<'a> {
                 (LOCALE_TOPIC, _) => has_locales = true,
                 (MARKET_TOPIC, _) => has_markets = true,
                 (SYNONYMS_TOPIC, _) => has_synonyms = true,
+                (stanchion_stock::COMPONENT_TOPIC, _) => self.bundles.sku_changed(key),
                 (stanchion_stock::TOPIC, _) => {
                     levels.push((key.clone(), Level::of_change(change)));
                 }

@@ -4,7 +4,7 @@ use serde_json::json;
 use serde_json::value::RawValue;
 use stanchion_kernel::Uuid;
 
-use super::{lamp, patched, read, shirt};
+use super::{EditKind, lamp, patched, pointers, read, shirt, write};
 use crate::{
     Audience, Image, ImageState, IndexedItem, ItemRecords, Market, PriorPrices, Product,
     ViewContext, ViewInputs,
@@ -92,6 +92,28 @@ fn an_image_of_only_disabled_variants_is_private() {
         image_numbers(&shirt.shown_to(PUBLIC).item().unwrap().images),
         [2, 3]
     );
+}
+
+#[test]
+fn a_disabled_variant_can_be_removed_unless_it_is_the_last_to_hide_an_image() {
+    let mut shirt = shirt();
+    shirt.images = vec![image(0)];
+    let linked = json!([shirt.images[0].id]);
+    let link =
+        |sku: &str, enabled: bool| json!({"sku": sku, "enabled": enabled, "image_ids": linked});
+    let small = shirt.variants[0].id;
+    for (before, with_removal, errors) in [
+        (json!([link("S", false)]), json!([]), "/variants"),
+        (json!([link("S", false)]), json!([link("M", false)]), ""),
+        (json!([link("S", false)]), json!([link("M", true)]), ""),
+        (json!([link("S", false), link("M", false)]), json!([]), ""),
+        (json!([link("S", true)]), json!([]), ""),
+    ] {
+        let shirt = patched(&shirt, json!({"variants": before}));
+        let patch = json!({"remove_variants": [small], "variants": with_removal});
+        let written = write(&shirt, EditKind::Patch, patch);
+        assert_eq!(pointers(written), errors, "{before}");
+    }
 }
 
 #[test]

@@ -68,6 +68,7 @@ impl Batch {
         }
         undo::join_repeated_fields(&mut item.changes);
         let deleted_images = images::take_deletions(&mut item.changes, item.images);
+        let added_images = images::added(&item.changes);
         for change in &mut item.changes {
             if change.subject.category.is_none() {
                 undo::skip_irreversible(&mut change.diff, planned);
@@ -103,11 +104,15 @@ impl Batch {
                 Some(tombstone) => self.plan_restore(tombstone, &item.changes, planned)?,
             },
             (ChangeKind::Updated, Some(product)) => {
-                if !deleted_images.is_empty() {
-                    planned.gallery = Some(images::describe(&product, &deleted_images));
-                    planned.images = deleted_images;
+                let mut input = self.revert_fields(&product, &item.changes, stocked, planned)?;
+                if mixes_options(&product, &input, planned) {
+                    planned.skip(SkipReason::Changed);
+                    return Ok(());
                 }
-                self.revert_update(product, &item.changes, stocked, planned)?;
+                images::keep_hidden(&product, &mut input, &added_images, planned);
+                images::plan_return(&product, &input, deleted_images, planned);
+                let write = self.prepare_undo(&product, input)?;
+                planned.step = write.map(|write| self.step(product, write));
             }
             (ChangeKind::Created | ChangeKind::Restored, Some(product)) => {
                 self.revert_creation(product, &item.changes, stocked, planned)?;
@@ -116,26 +121,21 @@ impl Batch {
         Ok(())
     }
 
-    fn revert_update(
+    /// Returns a product without the changes of an update.
+    fn revert_fields(
         &self,
-        product: Product,
+        product: &Product,
         changes: &[Recorded],
         stocked: &HashSet<String>,
         planned: &mut Planned,
-    ) -> Result<(), CatalogError> {
+    ) -> Result<ProductInput, CatalogError> {
         product.check_readable()?;
         let mut input = product.to_input();
         for change in changes {
             let obstacle = |sku: &str| self.obstacle(sku, stocked);
             undo::revert_product(&mut input, &change.diff, obstacle, planned)?;
         }
-        if mixes_options(&product, &input, planned) {
-            planned.skip(SkipReason::Changed);
-        } else {
-            let write = self.prepare_undo(&product, input)?;
-            planned.step = write.map(|write| self.step(product, write));
-        }
-        Ok(())
+        Ok(input)
     }
 
     /// Deletes a product that the action has created. If that is impossible, it hides the product,

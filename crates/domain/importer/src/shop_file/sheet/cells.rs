@@ -11,6 +11,8 @@ use encoding_rs::WINDOWS_1252;
 use serde_json::{Value, json};
 use stanchion_catalog::{Scalar, currency};
 
+use super::formulas;
+
 /// Separator of the items of a list. Keys of categories often contain a comma.
 const SEPARATOR: &str = " | ";
 /// End of an attribute that is a list of one item, which would otherwise look like a text.
@@ -161,7 +163,7 @@ fn is_special(cell: &str) -> bool {
                 .split(' ')
                 .any(|known| known.eq_ignore_ascii_case(word))
     };
-    cell.starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠'])
+    cell.starts_with(formulas::STARTS)
         || ["true", "false"]
             .iter()
             .any(|word| word.eq_ignore_ascii_case(cell.trim_end()))
@@ -185,8 +187,9 @@ pub fn protect(cell: String) -> String {
     }
 }
 
-/// Reverses [`protect`], and removes the white space around a cell.
+/// Reverses [`protect`] and [`formulas::escape`], and removes the white space around a cell.
 pub(crate) fn read(cell: &str) -> String {
+    let cell = formulas::unescape(cell);
     let cell = cell.trim();
     cell.strip_prefix('\'')
         .filter(|rest| is_special(rest))
@@ -204,7 +207,11 @@ pub(super) fn is_same(cell: &str, stored: &str) -> bool {
             .replace('\r', "\n")
             .replace('\t', " ")
     };
-    cell == stored || plain(cell) == plain(stored)
+    // An apostrophe after a tab is no longer recognized once the tab has become a space.
+    let without_tabs = || formulas::escape(stored).replace('\t', " ");
+    cell == stored
+        || plain(cell) == plain(stored)
+        || plain(cell) == plain(&formulas::unescape(&without_tabs()))
 }
 
 /// Describes how a spreadsheet has damaged a stored text, if a cell that differs from it looks like

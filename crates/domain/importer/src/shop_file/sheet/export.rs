@@ -10,8 +10,8 @@ use stanchion_catalog::{
 };
 use stanchion_kernel::Timestamp;
 
-use super::cells;
 use super::columns::{FIXED, Field, MARKET_FIELDS, Part, market_column};
+use super::{cells, formulas};
 use crate::shop_file::table::DELIMITERS;
 
 /// The columns that only editors get. Other exports leave out sales that are not in effect, and
@@ -214,10 +214,10 @@ fn time_cell(time: Timestamp) -> String {
     cells::protect(cells::text(&json!(time)).replace(".000000Z", "Z"))
 }
 
-/// Writes a row of a CSV file, with its cells as they are.
+/// Writes a row of a CSV file. The caller protects the start of each text.
 ///
 /// A spreadsheet may split at several delimiters at once, so a cell with any of them gets quotes.
-/// Otherwise, the name `Mug;=1+1;` would become a cell with a formula.
+/// It may also ignore the quotes, so a formula within a cell gets an apostrophe: `Mug;'=1+1;`.
 pub fn line(cells: impl Iterator<Item = impl AsRef<str>>) -> Vec<u8> {
     let needs_quotes = |byte: u8| DELIMITERS.contains(&byte) || b"\"\r\n".contains(&byte);
     let mut row = String::new();
@@ -225,11 +225,11 @@ pub fn line(cells: impl Iterator<Item = impl AsRef<str>>) -> Vec<u8> {
         if at > 0 {
             row.push(',');
         }
-        let cell = cell.as_ref();
+        let cell = formulas::escape(cell.as_ref());
         if cell.bytes().any(needs_quotes) {
             row.extend(["\"", &cell.replace('"', "\"\""), "\""]);
         } else {
-            row.push_str(cell);
+            row.push_str(&cell);
         }
     }
     row.push_str("\r\n");

@@ -51,7 +51,7 @@ pub(crate) struct ActionPreview {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     product_ids: Vec<Uuid>,
     /// For `start_sale`, the ids of all checked products for which shoppers would pay more at once,
-    /// in the shop or in any market.
+    /// in the shop or in any market. It includes those that are skipped without `force`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     raised_product_ids: Vec<Uuid>,
     /// The first changes, with at most 100 fields in all.
@@ -67,8 +67,9 @@ pub(crate) struct ActionPreview {
 struct ActionWarning {
     /// `zero_price`, `removed_sale`, `raised_price` for a sale that makes shoppers pay more at
     /// once, or `price_jump` for a price that more than doubles or falls by more than half. An undo
-    /// warns only of a `kept_sale`, which is newer than the price that is undone, or less than half
-    /// of the restored one.
+    /// has two other kinds. A `kept_sale` is newer than the price that is undone, or less than half
+    /// of the restored one. `cleared_stock` is for a quantity that becomes 0, because tracking is
+    /// turned on after units were shipped without it.
     kind: String,
     /// Explanation, as a sentence.
     message: String,
@@ -111,6 +112,9 @@ impl Products {
                     };
                     for warning in warnings {
                         preview.warn(warning);
+                    }
+                    for cleared in self.foresee_cleared_stock(write).await? {
+                        preview.warn(Warning::new("cleared_stock", 0, &cleared.sku));
                     }
                 }
                 preview.list(&planned, &selection.task, &markets);

@@ -196,6 +196,7 @@ impl Products {
             .map(|(row, undo)| (row, &undo.change.earlier_counts))
             .collect();
         let replaced = stock.replace_count_times(&times, tx).await?;
+        stock.clear_revived_quantities(&times, tx).await?;
         let changes =
             zip(rows_before, rows_after)
                 .zip(replaced)

@@ -77,6 +77,7 @@ impl Products {
             }
             lists.push(new);
         }
+        self.shop.catalog().check_action_open().await?;
         let (enqueued, images) = self.shared.image_lists.store(lists, dry_run).await?;
         Ok(StatedImages {
             enqueued,
@@ -112,7 +113,9 @@ fn merge<'a>(
     let mut kept = Vec::new();
     for (place, image) in old.iter().enumerate() {
         let variants = &image.variants & &unstated;
-        let is_needed = !is_complete || !variants.is_empty();
+        let is_abandoned = !list.applied.downloaded.contains_key(&image.source)
+            && product.is_some_and(|product| image.has_lost_its_variants(product));
+        let is_needed = (!is_complete && !is_abandoned) || !variants.is_empty();
         if is_needed && entries.iter().all(|entry| entry.place != Some(place)) {
             let image = image.clone();
             kept.push((place, ListedImage { variants, ..image }));

@@ -25,10 +25,7 @@ impl Target {
             };
             let old = rows.insert(&count.sku, new).unwrap_or(&empty);
             let location = count.location();
-            let quantity = match location {
-                DEFAULT_LOCATION => "quantity".to_owned(),
-                code => format!("quantity/{code}"),
-            };
+            let quantity = quantity_field(location);
             let fields = [
                 (
                     &*quantity,
@@ -75,5 +72,13 @@ impl Target {
             }
         }
         Ok(changes)
+    }
+}
+
+/// Returns the name under which a preview lists the units at a location.
+pub(super) fn quantity_field(location: &str) -> String {
+    match location {
+        DEFAULT_LOCATION => "quantity".to_owned(),
+        code => format!("quantity/{code}"),
     }
 }

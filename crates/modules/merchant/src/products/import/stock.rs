@@ -8,11 +8,15 @@ use stanchion_catalog::{CatalogError, VariantWrite, Write};
 use stanchion_importer::{BACKORDER_LIMIT, StatedQuantity, StatedStock};
 use stanchion_inventory::{IMPORT_REASON, Sales};
 use stanchion_shop::ShopError;
-use stanchion_stock::{COUNT_CHUNK, Configure, Count, Counted, Refusal, StockError, StockRow};
+use stanchion_stock::{
+    COUNT_CHUNK, Configure, Count, Counted, DEFAULT_LOCATION, Refusal, StockError, StockRow,
+};
 use stanchion_store::Tx;
 
+use super::preview::quantity_field;
 use super::{Target, invalid, to_catalog};
 use crate::WriteOff;
+use crate::products::cleared_stock::ClearedStock;
 use crate::products::retried;
 
 impl Target {
@@ -49,6 +53,41 @@ impl Target {
         Err(invalid(pointer, message.to_owned()))
     }
 
+    /// Returns the count of an existing variant, if it applies to a shelf with these units.
+    fn applicable_count(&self, stock: &StatedStock, on_hand: i64) -> Option<Count> {
+        let count = new_count(stock).filter(|_| self.set_stock)?;
+        let is_current = count.expected.is_none_or(|expected| expected == on_hand);
+        is_current.then_some(count)
+    }
+
+    /// Lists the SKUs whose quantity a write sets to 0. A dry run also adds that to its changes.
+    pub(super) async fn foresee_cleared_skus(
+        &self,
+        write: &Write,
+        stocks: &[&StatedStock],
+    ) -> Result<Vec<String>, CatalogError> {
+        let foreseen = self.products.foresee_cleared_stock(write).await;
+        let mut skus = Vec::new();
+        for ClearedStock { sku, mut shelves } in foreseen.map_err(to_catalog)? {
+            if let Some(stock) = stocks.iter().find(|stock| stock.sku == sku) {
+                shelves.retain(|(location, units)| {
+                    location != DEFAULT_LOCATION || self.applicable_count(stock, *units).is_none()
+                });
+            }
+            // The numbers would reveal the stock to a caller who may only edit the catalog.
+            if self.dry_run && self.can_write_stock {
+                for (location, units) in &shelves {
+                    self.preview
+                        .add_units(&sku, &quantity_field(location), *units, 0);
+                }
+            }
+            if !shelves.is_empty() {
+                skus.push(sku);
+            }
+        }
+        Ok(skus)
+    }
+
     /// Writes one product together with its effects on the stock. A dry run only checks that the
     /// stock allows them.
     pub(super) async fn store_with_stock(
@@ -78,6 +117,12 @@ impl Target {
                     ..count.clone()
                 });
                 divisions.push(count);
+            } else if variant.starts_tracking() {
+                // The start of tracking can clear the quantity that this count expects.
+                let row = rows.get(variant.former_sku().unwrap_or(&stock.sku));
+                let on_hand = row.map_or(0, |row| row.on_hand_at(DEFAULT_LOCATION));
+                let count = self.applicable_count(stock, on_hand);
+                counts.extend(count.filter(|count| count.expected.is_some()));
             }
         }
         if self.dry_run {
@@ -185,7 +230,7 @@ impl Target {
                     self.check_stock_scope("/backorder_limit").map(|()| false)
                 }
                 Some(limit) if !self.dry_run => match self.configure(&limit).await {
-                    Err(error @ CatalogError::Store(_)) => return Err(error),
+                    Err(error) if error.stops_all_writes() => return Err(error),
                     result => result.map(|()| true),
                 },
                 limit => Ok(limit.is_some()),

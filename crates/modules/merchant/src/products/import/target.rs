@@ -5,24 +5,23 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use async_trait::async_trait;
-use serde_json::Value;
 use stanchion_catalog::{CatalogError, ImportedImages, Write};
 use stanchion_guard::Switch;
 use stanchion_importer::shop_file::{Format, Warning};
 use stanchion_importer::{
-    Gallery, ImportReport, ImportTarget, Preview, StatedQuantity, StatedStock,
+    Gallery, ImportOptions, ImportReport, ImportTarget, Preview, StatedQuantity, StatedStock,
 };
 use stanchion_kernel::Uuid;
 use stanchion_store::Tx;
 
 use super::to_catalog;
 use crate::Products;
-use crate::routes::response_shapes;
 
 /// The stock and the images of an import.
 pub(super) struct Target {
     pub(super) products: Products,
     pub(super) dry_run: bool,
+    pub(super) set_stock: bool,
     pub(super) can_write_stock: bool,
     pub(super) preview: Preview,
     warnings: Mutex<Vec<Warning>>,
@@ -30,10 +29,11 @@ pub(super) struct Target {
 }
 
 impl Target {
-    pub(super) fn new(products: Products, dry_run: bool, can_write_stock: bool) -> Self {
+    pub(super) fn new(products: Products, options: &ImportOptions, can_write_stock: bool) -> Self {
         Self {
             products,
-            dry_run,
+            dry_run: options.dry_run,
+            set_stock: options.set_stock,
             can_write_stock,
             preview: Preview::default(),
             warnings: Mutex::default(),
@@ -84,9 +84,12 @@ impl ImportTarget for Target {
         &self.preview
     }
 
-    fn remove_unknown_fields(&self, line: &mut Value) -> Result<Option<String>, CatalogError> {
-        let ignored = response_shapes::PRODUCT.remove_unknown(line)?;
-        Ok((!ignored.is_empty()).then(|| ignored.to_string()))
+    async fn cleared_skus(
+        &self,
+        write: &Write,
+        stocks: &[&StatedStock],
+    ) -> Result<Vec<String>, CatalogError> {
+        self.foresee_cleared_skus(write, stocks).await
     }
 
     async fn store(

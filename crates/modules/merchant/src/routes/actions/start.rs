@@ -21,8 +21,9 @@ use crate::{Merchant, WriteOff};
 
 /// Preview a bulk change or an undo
 ///
-/// Counts what would change, shows a sample, and warns of surprising prices. It writes nothing. It
-/// takes no locks either, so it cannot foresee that a cart, an order or a bundle prevents a change.
+/// Counts what would change, shows a sample, and warns of surprising prices and of stock that goes
+/// off sale. It writes nothing, and cannot foresee that a cart, an order or a bundle prevents a
+/// change.
 #[utoipa::path(post, path = "/v1/actions/preview", tag = "catalog", request_body = ActionInput,
     responses((status = 200, description = "The preview", body = ActionPreview), PreviewProblems))]
 pub(crate) async fn preview_action(
@@ -45,7 +46,11 @@ pub(crate) async fn preview_action(
 /// The action runs in the background, survives a restart, and changes each product once. Poll its
 /// URL until `progress.finished` is true, and then list what it has skipped. To restore a deleted
 /// product, undo its deletion. `delete` skips products that have units, unless you also have the
-/// scope `stock:write`. An undo with `stock: true` requires that scope.
+/// scope `stock:write`. The undo of an action that has changed stock must have `stock: true`, which
+/// requires that scope, or `stock: false`.
+///
+/// The undo of a running import stops it, and waits for the batch that it is writing. An action
+/// stops with a `progress.cancel_reason` if its author loses the right to it.
 ///
 /// Send an `Idempotency-Key`, so that a retry does not raise the prices a second time.
 #[utoipa::path(post, path = "/v1/actions", tag = "catalog", request_body = ActionInput, params(IdempotencyKey),
@@ -63,7 +68,7 @@ pub(crate) async fn start_action(
 ) -> Result<Response, Problem> {
     let key = idempotency::key(&caller, "POST /v1/actions", None, &headers, &input.bytes)?;
     let selection = select(&merchant, &caller, input.value).await?;
-    let response = idempotency::once(merchant.shop.host(), key, async |tx| {
+    let response = idempotency::once_for_all_callers(merchant.shop.host(), key, async |tx| {
         let action = start(&merchant, tx, &caller, &selection).await?;
         let location = [(LOCATION, format!("/v1/actions/{}", action.id))];
         Ok((StatusCode::ACCEPTED, location, Json(action)).into_response())

@@ -130,6 +130,8 @@ type Outcome = Result<ImportReport, ImportError>;
             missing variants. Nothing is withdrawn if a row was rejected"),
         ("set_stock" = Option<bool>, Query, description = "CSV: whether to also apply quantities to existing SKUs. \
             Requires the scope `stock:write`"),
+        ("force" = Option<bool>, Query, description = "Confirms that a future or past sale ends a running one, which raises the \
+            price at once. By default, the rows of such a product are rejected"),
         ("default_location" = Option<String>, Query, description = "Inventory CSV: name of the location in the file that corresponds to \
             `default`"),
         ("dry_run" = Option<bool>, Query, description = "Whether to only report what would change, without writing. \
@@ -216,13 +218,6 @@ async fn files(
     let first = form.next_file().await?.ok_or(ProblemKind::BAD_REQUEST)?;
     let further = stream::try_unfold(form, |mut form| async move {
         let next = form.next_file().await?;
-        // A skipped field may be an option such as `dry_run`, or a part of the export whose
-        // products would be withdrawn.
-        if form.has_other_fields() {
-            return Err(bad_request(
-                "each part of the form must be named `file`; options belong in the query",
-            ));
-        }
         Ok(next.map(|bytes| (bytes, form)))
     });
     Ok((
@@ -242,6 +237,7 @@ fn read(parameters: Parameters) -> Result<(ImportOptions, Mapping, Option<String
     let mut default_location = None;
     let mut complete = None;
     let mut withdraw = None;
+    let mut force = None;
     let mut mapping = Mapping::default();
     for (name, value) in parameters {
         match name.as_str() {
@@ -252,6 +248,7 @@ fn read(parameters: Parameters) -> Result<(ImportOptions, Mapping, Option<String
             "default_location" => once(&mut default_location, &name, value)?,
             "complete" => once(&mut complete, &name, boolean(&name, &value)?)?,
             "withdraw" => once(&mut withdraw, &name, boolean(&name, &value)?)?,
+            "force" => once(&mut force, &name, boolean(&name, &value)?)?,
             "format" => once(
                 &mut mapping.format,
                 &name,
@@ -270,6 +267,7 @@ fn read(parameters: Parameters) -> Result<(ImportOptions, Mapping, Option<String
         dry_run: dry_run.unwrap_or_default(),
         complete: complete.unwrap_or_default(),
         withdraw: withdraw.unwrap_or_default(),
+        force: force.unwrap_or_default(),
     };
     Ok((options, mapping, default_location))
 }

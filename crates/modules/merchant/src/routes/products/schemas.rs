@@ -52,6 +52,9 @@ struct Change {
     /// Ids of variants to delete. Their stock is written off. At least one variant must remain.
     #[schema(max_items = 2_048)]
     remove_variants: Vec<Uuid>,
+    /// Ids of images to delete, such as those that a deleted variant hides. They stay if the save
+    /// is refused.
+    remove_images: Vec<Uuid>,
 }
 
 /// The fields of [`VariantPatch`] that are not changed.

@@ -3,26 +3,38 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::{IntoResponse as _, Response};
+use serde::Deserialize;
 use serde_json::Value;
-use stanchion_catalog::{EditKind, ProductEdit, ProductKey, ProductView};
+use stanchion_catalog::{CatalogError, EditKind, ProductEdit, ProductKey, ProductView};
 use stanchion_shop::extract::{ActionKey, ProductPath, ProductRef};
 use stanchion_storefront::etag::precondition;
 use stanchion_web::auth::Caller;
 use stanchion_web::describe::IfMatch;
-use stanchion_web::extract::{MergePatch, Strict};
+use stanchion_web::extract::{MergePatch, Query, QueryParameters, Strict};
 use stanchion_web::problem::Problem;
+use utoipa::IntoParams;
 
 use super::representation::{document, permitted};
 use super::schemas::ProductPatch;
 use crate::problems::ChangeProblems;
 use crate::{Merchant, WriteOff};
 
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct SaveQuery {
+    /// Confirms that a future or past sale ends a running one, which raises the price at once
+    #[serde(default)]
+    force: bool,
+}
+
+impl QueryParameters for SaveQuery {}
+
 /// Update a product and its variants
 ///
-/// Changes the product's own fields, adds, changes and removes variants, and sets their stock, all
-/// or nothing. The body is a JSON Merge Patch (RFC 7396), except for `variants`: each item is a
-/// patch of the variant with its `id` or its `sku`, or else a new variant. Variants that it does
-/// not list stay as they are.
+/// Changes the product's own fields, adds, changes and removes variants, sets their stock, and
+/// deletes images, all or nothing. The body is a JSON Merge Patch (RFC 7396), except for
+/// `variants`: each item is a patch of the variant with its `id` or its `sku`, or else a new
+/// variant. Variants that it does not list stay as they are.
 ///
 /// `If-Match` fails only if the product's own fields have been edited since you read it, or a
 /// variant that you change or remove, or if a quantity that you change has been saved since.
@@ -32,7 +44,7 @@ use crate::{Merchant, WriteOff};
 #[utoipa::path(patch, path = "/v1/products/{product}", tag = "catalog",
     request_body(content((ProductPatch = "application/merge-patch+json"), (ProductPatch = "application/json")),
         description = "Fields to change"),
-    params(ProductPath, IfMatch, ActionKey),
+    params(ProductPath, SaveQuery, IfMatch, ActionKey),
     responses(
         (status = 200, description = "Updated product", body = ProductView,
             headers(("ETag" = String, description = "New version of the product"))),
@@ -44,6 +56,7 @@ pub(crate) async fn update_product(
     caller: Caller,
     action_key: ActionKey,
     headers: HeaderMap,
+    Query(SaveQuery { force }): Query<SaveQuery>,
     MergePatch(patch): MergePatch,
 ) -> Result<Response, Problem> {
     save(
@@ -52,8 +65,8 @@ pub(crate) async fn update_product(
         &caller,
         &action_key,
         &headers,
-        patch,
-        EditKind::Patch,
+        ProductEdit::parse(patch, EditKind::Patch),
+        force,
     )
     .await
 }
@@ -65,7 +78,7 @@ pub(crate) async fn update_product(
 /// replaced as a whole, so an attribute that is missing from `attributes` is removed. Fields and
 /// variants that the body omits stay as they are, so saving a public page loses nothing private.
 #[utoipa::path(put, path = "/v1/products/{product}", tag = "catalog", request_body = ProductPatch,
-    params(ProductPath, IfMatch, ActionKey),
+    params(ProductPath, SaveQuery, IfMatch, ActionKey),
     responses(
         (status = 200, description = "Updated product", body = ProductView,
             headers(("ETag" = String, description = "New version of the product"))),
@@ -77,6 +90,7 @@ pub(crate) async fn put_product(
     caller: Caller,
     action_key: ActionKey,
     headers: HeaderMap,
+    Query(SaveQuery { force }): Query<SaveQuery>,
     Strict { value, .. }: Strict<Value>,
 ) -> Result<Response, Problem> {
     save(
@@ -85,8 +99,8 @@ pub(crate) async fn put_product(
         &caller,
         &action_key,
         &headers,
-        value,
-        EditKind::Put,
+        ProductEdit::parse(value, EditKind::Put),
+        force,
     )
     .await
 }
@@ -97,11 +111,12 @@ async fn save(
     caller: &Caller,
     action_key: &ActionKey,
     headers: &HeaderMap,
-    body: Value,
-    kind: EditKind,
+    edit: Result<ProductEdit, CatalogError>,
+    force: bool,
 ) -> Result<Response, Problem> {
     let precondition = precondition(&merchant.shop, headers, None)?;
-    let edit = permitted(caller, ProductEdit::parse(body, kind))?;
+    let mut edit = permitted(caller, edit)?;
+    edit.force = force;
     let key = match product {
         ProductRef::Id(id) => ProductKey::Id(*id),
         ProductRef::Slug(slug) => ProductKey::Slug(slug),

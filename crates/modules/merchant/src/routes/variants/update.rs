@@ -27,13 +27,12 @@ pub(crate) struct WriteQuery {
     /// Whether the response includes the variant's `markets`
     #[serde(default)]
     details: bool,
+    /// Confirms that a future or past sale ends a running one, which raises the price at once
+    #[serde(default)]
+    force: bool,
 }
 
-impl QueryParameters for WriteQuery {
-    fn ignores(name: &str) -> bool {
-        name != "details"
-    }
-}
+impl QueryParameters for WriteQuery {}
 
 /// Update a variant
 ///
@@ -56,13 +55,13 @@ pub(crate) async fn update_variant(
     Id(id): Id,
     caller: Caller,
     headers: HeaderMap,
-    Query(WriteQuery { details }): Query<WriteQuery>,
+    Query(WriteQuery { details, force }): Query<WriteQuery>,
     MergePatch(patch): MergePatch,
 ) -> Result<Response, Problem> {
     let edit = ProductEdit::of_variant(id, patch, EditKind::Patch);
     respond(
         &merchant,
-        &save(&merchant, id, &caller, &headers, edit).await?,
+        &save(&merchant, id, &caller, &headers, edit, force).await?,
         id,
         details,
     )
@@ -85,13 +84,13 @@ pub(crate) async fn put_variant(
     Id(id): Id,
     caller: Caller,
     headers: HeaderMap,
-    Query(WriteQuery { details }): Query<WriteQuery>,
+    Query(WriteQuery { details, force }): Query<WriteQuery>,
     Strict { value, .. }: Strict<Value>,
 ) -> Result<Response, Problem> {
     let edit = ProductEdit::of_variant(id, value, EditKind::Put);
     respond(
         &merchant,
-        &save(&merchant, id, &caller, &headers, edit).await?,
+        &save(&merchant, id, &caller, &headers, edit, force).await?,
         id,
         details,
     )
@@ -101,7 +100,8 @@ pub(crate) async fn put_variant(
 ///
 /// Its stock is written off, so a variant that has units at any location also requires the scope
 /// `stock:write`. A variant cannot be deleted while it is in a cart, in an unshipped order or in a
-/// bundle, or if it is the last one of its product.
+/// bundle, or if it is the last one of its product. A disabled variant cannot be deleted while it
+/// has an image that no other variant has, because shoppers would then see that image.
 #[utoipa::path(delete, path = "/v1/variants/{id}", tag = "catalog",
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the variant"), IfMatch),
     responses((status = 204, description = "Deleted"), DeleteVariantProblems))]
@@ -117,6 +117,7 @@ pub(crate) async fn delete_variant(
         &caller,
         &headers,
         Ok(ProductEdit::removing(id)),
+        false,
     )
     .await?;
     Ok(StatusCode::NO_CONTENT)
@@ -128,9 +129,11 @@ async fn save(
     caller: &Caller,
     headers: &HeaderMap,
     edit: Result<ProductEdit, CatalogError>,
+    force: bool,
 ) -> Result<Product, Problem> {
     let precondition = precondition(&merchant.shop, headers, Some(variant))?;
-    let edit = permitted(caller, edit)?;
+    let mut edit = permitted(caller, edit)?;
+    edit.force = force;
     let products = merchant.products.limited_to(caller).by(caller.author());
     let write_off = WriteOff::of(caller);
     let updated = products.update(

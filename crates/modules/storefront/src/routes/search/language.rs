@@ -17,11 +17,7 @@ pub(crate) struct LanguageQuery {
     pub(super) locale: Option<LanguageTag>,
 }
 
-impl QueryParameters for LanguageQuery {
-    fn ignores(name: &str) -> bool {
-        name != "locale"
-    }
-}
+impl QueryParameters for LanguageQuery {}
 
 /// Checks that the locale exists. If it fell back like a search, a typo in its tag would replace
 /// the synonyms of another language.

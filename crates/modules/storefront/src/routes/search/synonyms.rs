@@ -6,7 +6,6 @@ use axum::response::Response;
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{LanguageTag, StoredSynonyms};
 use stanchion_shop::problems::to_problem;
-use stanchion_web::ResponseShape;
 use stanchion_web::conditional::{required_version, versioned};
 use stanchion_web::describe::OptionalIfMatch;
 use stanchion_web::extract::{Query, Strict};
@@ -85,10 +84,4 @@ fn resource(locale: Option<&LanguageTag>) -> String {
         Some(tag) => format!("/v1/search/synonyms?locale={tag}"),
         None => "/v1/search/synonyms".to_owned(),
     }
-}
-
-/// Every valid body looks like this response. A typo still fails, because the only field is
-/// required.
-pub(crate) fn response_shape() -> ResponseShape {
-    ResponseShape::new::<Synonyms, Synonyms>(&["groups"])
 }

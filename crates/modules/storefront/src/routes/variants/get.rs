@@ -19,7 +19,7 @@ use crate::{Storefront, json};
 
 /// A variant with what is needed to show it alone.
 #[derive(Serialize, ToSchema)]
-pub struct VariantItem {
+pub(crate) struct VariantItem {
     #[serde(flatten)]
     variant: VariantView,
     /// Its product.
@@ -57,11 +57,7 @@ pub(crate) struct VariantQuery {
     details: bool,
 }
 
-impl QueryParameters for VariantQuery {
-    fn ignores(name: &str) -> bool {
-        name != "details"
-    }
-}
+impl QueryParameters for VariantQuery {}
 
 /// Get a variant
 ///

@@ -1,0 +1,2 @@
+-- Why the server has canceled the run by itself. NULL if a caller has.
+ALTER TABLE stanchion_catalog.runs ADD COLUMN cancel_reason text;
