@@ -7,7 +7,7 @@ use rusqlite::Connection;
 use serde::Serialize;
 use stanchion_kernel::Uuid;
 use stanchion_store::query::{Query, Row};
-use stanchion_store::{Migrations, Reserved, Store, StoreError, Tx, migrations};
+use stanchion_store::{Migrations, Registry, Reserved, Store, StoreError, Tx, migrations};
 
 use crate::Entry;
 
@@ -19,6 +19,17 @@ pub const MIGRATIONS: Migrations = migrations! {
         "0002_audited",
         "0003_unaudited_entries",
     ],
+};
+
+/// The running servers, workers and commands, which must stop before a migration.
+pub const REGISTRY: Registry = Registry {
+    component: MIGRATIONS.component,
+    query: || {
+        // No registration lasts a minute, so a later end is from before the clock was set back.
+        let sql = "SELECT name, expires_at FROM stanchion_guard.servers
+            WHERE expires_at > now() AND expires_at < now() + $1";
+        Query::new("guard_registered", sql).bind_duration(Duration::from_mins(1))
+    },
 };
 
 /// Id of the newest applied entry by subject.
@@ -66,8 +77,7 @@ pub(crate) async fn append(
 pub fn append_offline(connection: &Connection, mut entry: Entry) -> Result<(), StoreError> {
     let newest = "SELECT max(id) FROM stanchion_guard_entries";
     let newest: Option<Uuid> = connection.query_row(newest, [], |row| row.get(0))?;
-    let after = newest.map_or(0, |id| id.as_u128().saturating_add(1));
-    entry.id = entry.id.max(Uuid::from_u128(after));
+    entry.id = id_after(newest, entry.id);
     let ends_at = entry.at.saturating_add(entry.action.lifetime()).as_micros();
     connection.execute(
         "INSERT INTO stanchion_guard_entries (id, subject, entry, ends_at_us) VALUES (?1, ?2, ?3, ?4) ON CONFLICT (id) DO NOTHING",
@@ -76,8 +86,21 @@ pub fn append_offline(connection: &Connection, mut entry: Entry) -> Result<(), S
     Ok(())
 }
 
-/// Reads the newest entry of each subject with its remaining time. Entries with switches of a newer
-/// release are skipped.
+/// Like [`append_offline`], for a database that is open.
+pub async fn append_overriding(store: &Store, mut entry: Entry) -> Result<(), StoreError> {
+    let newest = "SELECT id FROM stanchion_guard.entries ORDER BY id DESC LIMIT 1";
+    let newest = query("guard_newest", newest).read(store, |row| row.get("id"));
+    entry.id = id_after(newest.await?.pop(), entry.id);
+    append(store, &entry, entry.action.lifetime()).await
+}
+
+/// Raises `id` above that of the newest entry.
+fn id_after(newest: Option<Uuid>, id: Uuid) -> Uuid {
+    let after = newest.map_or(0, |id| id.as_u128().saturating_add(1));
+    id.max(Uuid::from_u128(after))
+}
+
+/// Reads the newest entry of each subject with its remaining time. Damaged entries are skipped.
 pub(crate) async fn current(store: &Store) -> Result<Vec<(Entry, Duration)>, StoreError> {
     let current = query("guard_current", CURRENT).read(store, |row| {
         let remaining = row.time("ends_at")?.since(row.time("read_at")?);
@@ -86,7 +109,7 @@ pub(crate) async fn current(store: &Store) -> Result<Vec<(Entry, Duration)>, Sto
     Ok(current.await?.into_iter().flatten().collect())
 }
 
-/// Reads entries, newest first. Those with switches of a newer release are skipped.
+/// Reads entries, newest first. Damaged ones are skipped.
 pub(crate) async fn history(
     store: &Store,
     before: Uuid,
@@ -110,32 +133,28 @@ pub(crate) async fn has_unaudited(store: &Store) -> Result<bool, StoreError> {
 pub async fn take_unaudited(tx: &mut Tx) -> Result<Option<Vec<Entry>>, StoreError> {
     let rows = Query::new("guard_unaudited", UNAUDITED).run_in(tx, |row| {
         // A damaged entry must not hold up the later ones.
-        let json = row.get::<String>("entry").ok();
-        Ok((row.get::<Uuid>("id")?, json))
+        Ok((row.get::<Uuid>("id")?, entry(row).ok().flatten()))
     });
     let rows = rows.await?;
     if rows.is_empty() {
         return Ok(None);
     }
     let mut changes = Vec::new();
-    for (id, json) in rows {
+    for (id, entry) in rows {
         let sql = "UPDATE stanchion_guard.entries SET is_audited = true, entry = coalesce($2, entry) WHERE id = $1";
         let mark = Query::new("guard_audited", sql)
             .bind(id)
-            .bind(json.as_deref().and_then(without_name_and_address));
+            .bind(entry.clone().map(without_name_and_address));
         mark.run_in(tx, |_| Ok(())).await?;
-        changes.extend(json.and_then(|json| serde_json::from_str::<Entry>(&json).ok()));
+        changes.extend(entry);
     }
     Ok(Some(changes))
 }
 
-/// Edits the JSON and not an [`Entry`], so that the fields of a later release stay.
-fn without_name_and_address(json: &str) -> Option<String> {
-    let mut entry: serde_json::Value = serde_json::from_str(json).ok()?;
-    let origin = entry.get_mut("origin")?.as_object_mut()?;
-    origin.remove("credential_name");
-    origin.remove("address");
-    Some(entry.to_string())
+fn without_name_and_address(mut entry: Entry) -> String {
+    entry.origin.credential_name = None;
+    entry.origin.address = None;
+    to_json(&entry)
 }
 
 fn entry(row: &Row<'_>) -> Result<Option<Entry>, StoreError> {

@@ -9,7 +9,7 @@ mod model;
 mod shedder;
 mod traffic;
 
-pub use backend::{MIGRATIONS, append_offline, take_unaudited};
+pub use backend::{MIGRATIONS, REGISTRY, append_offline, append_overriding, take_unaudited};
 pub use error::{GuardError, Overloaded, UnknownName};
 pub use gradient::{Gradient, GradientConfig, Sample};
 pub use mitigations::{Active, Confirmation, Mitigations, MitigationsConfig, SwitchState};

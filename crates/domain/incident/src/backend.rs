@@ -99,8 +99,8 @@ pub async fn save(store: &Store, incident: &Incident) -> Result<(), StoreError> 
     Ok(())
 }
 
-/// Reads up to `limit` incidents, newest first, from the id `newest`. Incidents with values of a
-/// newer release are `None`.
+/// Reads up to `limit` incidents, newest first, from the id `newest`. Those that are damaged or in
+/// an earlier format are `None`.
 pub async fn list(
     store: &Store,
     newest: Uuid,

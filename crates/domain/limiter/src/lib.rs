@@ -6,6 +6,7 @@ mod builder;
 pub mod client;
 #[cfg(feature = "conformance")]
 pub mod conformance;
+mod denied_keys;
 mod error;
 pub mod gossip;
 pub mod lease;
@@ -26,11 +27,12 @@ pub mod tower;
 
 pub use bucket::{MAX_DEBT, MAX_FILL};
 pub use builder::LimiterBuilder;
+pub use denied_keys::MostDenied;
 pub use error::LimiterError;
 pub use limiter::Limiter;
 pub use model::{
     Check, Decision, Fallback, InvalidLimit, Limit, LimitName, MAX_KEY, MAX_NAME, MAX_PARTS,
-    Period, Quota, RECEIPT_LIFETIME, RETRY_WINDOW, Rate, Receipt,
+    MAX_PLANS, Period, Plans, Quota, RECEIPT_LIFETIME, RETRY_WINDOW, Rate, Receipt,
 };
 pub use origin::{Initial, LimitHistory, Origin, Start};
 pub use owned_check::{OwnedCheck, Verdict, policy_field};

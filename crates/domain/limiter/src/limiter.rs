@@ -6,7 +6,7 @@ use stanchion_kernel::Clock;
 
 use crate::backend::{Backend, MAX_CHECKS};
 use crate::observe::Observed;
-use crate::{Check, Decision, Fallback, Limit, LimitName, LimiterError, Receipt};
+use crate::{Check, Decision, Fallback, Limit, LimitName, LimiterError, MostDenied, Receipt};
 
 /// A rate limiter: a set of limits, and the backend that stores their buckets. Cheap to clone; all
 /// clones share both.
@@ -82,6 +82,18 @@ impl Limiter {
         *held.unwrap_or_else(PoisonError::into_inner) = overrides;
     }
 
+    /// Replaces the override of one key. `None` removes it.
+    #[cfg(feature = "store")]
+    pub(crate) fn replace_override(&self, name: LimitName, key: String, own: Option<Arc<Limit>>) {
+        let held = self.0.overrides.write();
+        let mut held = held.unwrap_or_else(PoisonError::into_inner);
+        let keys = held.entry(name).or_default();
+        match own {
+            Some(own) => keys.insert(key, own),
+            None => keys.remove(&key),
+        };
+    }
+
     /// Returns the limit that applies to a key: the key's override if it has one, and otherwise
     /// `limit`. Pass the result to [`Check::new`]. [`Limiter::check_owned`] does this for you.
     #[must_use]
@@ -124,8 +136,20 @@ impl Limiter {
             let took = clock.monotonic().saturating_sub(began);
             self.0.observed.took(took);
         }
-        self.0.observed.answered(checks, &response);
+        self.0
+            .observed
+            .answered(checks, &response, began.unwrap_or_default());
         response
+    }
+
+    /// Returns the keys that a limit has recently denied most in this process, or would have denied
+    /// if it is in shadow mode. Only a [timed](Limiter::timed) limiter forgets old denials.
+    #[must_use]
+    pub fn most_denied(&self, limit: &Limit) -> MostDenied {
+        let now = self.0.clock.as_ref().map(Clock::monotonic);
+        self.0
+            .observed
+            .most_denied(limit.name(), now.unwrap_or_default())
     }
 
     async fn decide(&self, checks: &[Check<'_>]) -> Result<Vec<Decision>, LimiterError> {

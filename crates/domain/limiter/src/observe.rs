@@ -1,17 +1,18 @@
-//! Metrics.
+//! Metrics, and the keys that each limit denies most.
 
 #[cfg(feature = "gossip")]
 mod gossip;
 
 use std::collections::HashMap;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::Duration;
 
 use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
 
 #[cfg(feature = "redis")]
 use crate::backend::Promise;
-use crate::{Check, Decision, LimitName, LimiterError};
+use crate::denied_keys::DeniedKeys;
+use crate::{Check, Decision, LimitName, LimiterError, MostDenied};
 
 #[cfg(feature = "gossip")]
 pub(crate) use gossip::{bound, buckets, gossip_dropped, view};
@@ -88,6 +89,7 @@ struct Measures {
     spared: Counter,
     failed: Counter,
     bound: Gauge,
+    denied_keys: Mutex<DeniedKeys>,
 }
 
 impl std::fmt::Debug for Measures {
@@ -127,11 +129,12 @@ impl Observed {
         &self,
         checks: &[Check<'_>],
         response: &Result<Vec<Decision>, LimiterError>,
+        now: Duration,
     ) {
         match response {
             Ok(decisions) => {
                 for (check, decision) in checks.iter().zip(decisions) {
-                    self.decided(check, decision);
+                    self.decided(check, decision, now);
                 }
             }
             Err(_) => {
@@ -142,7 +145,7 @@ impl Observed {
         }
     }
 
-    fn decided(&self, check: &Check<'_>, decision: &Decision) {
+    fn decided(&self, check: &Check<'_>, decision: &Decision, now: Duration) {
         let measures = self.of(check.limit().name());
         let outcome = match (decision.is_violated(), decision.allowed) {
             (_, true) => &measures.allowed,
@@ -151,6 +154,13 @@ impl Observed {
         };
         outcome.increment(1);
         measures.bound.set(approximate(decision.bound));
+        if (decision.is_violated() && !decision.allowed) || decision.is_shadow_denial {
+            measures.denied_keys().record(check.key(), now);
+        }
+    }
+
+    pub(crate) fn most_denied(&self, name: &LimitName, now: Duration) -> MostDenied {
+        self.of(name).denied_keys().most_denied(now)
     }
 
     fn of(&self, name: &LimitName) -> Arc<Measures> {
@@ -179,7 +189,14 @@ impl Measures {
             spared: outcome("spared"),
             failed: outcome("failed"),
             bound: gauge!("stanchion_limiter_bound_tokens", "limit" => name.to_string()),
+            denied_keys: Mutex::default(),
         }
+    }
+
+    fn denied_keys(&self) -> MutexGuard<'_, DeniedKeys> {
+        self.denied_keys
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 }
 

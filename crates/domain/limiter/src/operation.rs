@@ -31,6 +31,8 @@ pub struct BucketRef {
     /// Store key of the *marker* that makes a postpaid cost or a refund safe to retry. The first
     /// attempt creates the marker, and while it exists, a retry changes nothing.
     pub marker: Option<String>,
+    /// Store key of a marker that also shows a retry, but is never created.
+    pub former_marker: Option<String>,
     /// Period and time zone, if the limit is a quota. A database then counts the tokens used in
     /// each period, up to the burst.
     pub quota: Option<Quota>,
@@ -51,6 +53,7 @@ impl BucketRef {
         let own = [self.key.clone(), self.overflow_key()];
         own.into_iter()
             .chain(self.marker.clone())
+            .chain(self.former_marker.clone())
             .chain(self.receipt.clone())
     }
 }
@@ -199,6 +202,7 @@ pub(crate) fn bucket_of(limit: &Limit, key: &str) -> BucketRef {
         shape: limit.shape(),
         origin: limit.origin().clone(),
         marker: None,
+        former_marker: None,
         quota: limit.quota().cloned(),
         receipt: None,
     }
@@ -220,6 +224,7 @@ pub(crate) fn bucket_with_marker(check: &Check<'_>) -> BucketRef {
     let marker = |id| bucket_of(&check.limit().markers(), id).key;
     BucketRef {
         marker: check.id().map(marker),
+        former_marker: check.former_id().map(marker),
         ..bucket_with_receipt(check)
     }
 }

@@ -19,6 +19,8 @@ pub struct OwnedCheck {
     pub is_postpaid: bool,
     /// Id of a postpaid cost; see [`Check::with_id`].
     pub id: Option<String>,
+    /// Id that the cost had before; see [`Check::with_former_id`].
+    pub former_id: Option<String>,
     /// Receipt for the tokens; see [`Check::with_receipt`].
     pub receipt: Option<Receipt>,
 }
@@ -32,6 +34,7 @@ impl OwnedCheck {
             cost: 1,
             is_postpaid: false,
             id: None,
+            former_id: None,
             receipt: None,
         }
     }
@@ -73,7 +76,8 @@ impl Limiter {
             };
             check(&owned_check.limit, &owned_check.key, owned_check.cost)?
                 .with_receipt(owned_check.receipt)
-                .with_id(owned_check.id.as_deref())
+                .with_id(owned_check.id.as_deref())?
+                .with_former_id(owned_check.former_id.as_deref())
         });
         let checks = checks.collect::<Result<Vec<_>, _>>()?;
         let decisions = self.check(&checks).await?;

@@ -1,7 +1,8 @@
 //! All limits of a server: those in the database and those of the configuration.
 //!
 //! A change is stored together with an entry on the change feed. Every server follows the feed and
-//! reloads the limits after a change, so no restart is needed.
+//! reloads the limits after a change, so no restart is needed. After a change of an override, it
+//! reads only that override, because there can be thousands.
 
 mod change;
 mod history;
@@ -10,6 +11,7 @@ mod placement;
 mod row;
 #[cfg(test)]
 pub(crate) mod tests;
+pub(crate) mod usage;
 
 use std::collections::HashSet;
 use std::convert::Infallible;
@@ -22,11 +24,13 @@ use stanchion_store::{Migrations, Store, StoreError, migrations};
 use tokio::sync::Mutex;
 
 use self::change::LimitChange;
+use self::overrides::{OverrideCount, changed_override};
 use self::row::{skip_invalid, stored};
 use crate::{Limit, LimitName, Limiter};
 
 pub use overrides::{MAX_OVERRIDES, Override};
 pub use placement::{Placed, Placing};
+pub use usage::{QuotaPeriods, UsagePage};
 
 /// Topic of limits on the change feed.
 pub const TOPIC: &str = "limit";
@@ -34,7 +38,7 @@ pub const TOPIC: &str = "limit";
 pub const MAX_STORED: usize = 1_000;
 
 const FIND: &str = "SELECT name, tokens, period_us, burst, fallback, servers, shadow, parts, initial, durable, placement,
-        version, updated_at, quota_period, quota_time_zone
+        version, updated_at, quota_period, quota_time_zone, quota_plans
     FROM stanchion_limiter.limits WHERE name = $1";
 
 /// The tables of this crate.
@@ -43,6 +47,7 @@ pub const MIGRATIONS: Migrations = migrations! {
     steps: [
         "0001_init",
         "0002_quotas",
+        "0003_plans",
     ],
 };
 
@@ -134,6 +139,7 @@ struct Inner {
     placing: Placing,
     /// Names of the stored limits that have a placement.
     placed: RwLock<HashSet<LimitName>>,
+    override_count: OverrideCount,
     /// Moment from which the fixed limits apply.
     started: Timestamp,
     /// Allows one reload at a time, so that an older state never replaces a newer one.
@@ -157,6 +163,7 @@ impl Registry {
             fixed,
             placing,
             placed: RwLock::default(),
+            override_count: OverrideCount::default(),
             started: store.clock().now(),
             reloading: Mutex::default(),
         }))
@@ -197,7 +204,7 @@ impl Registry {
     /// Those of the database.
     pub async fn list(&self) -> Result<Vec<Stored>, StoreError> {
         let sql = "SELECT name, tokens, period_us, burst, fallback, servers, shadow, parts, initial, durable, placement,
-                version, updated_at, quota_period, quota_time_zone
+                version, updated_at, quota_period, quota_time_zone, quota_plans
             FROM stanchion_limiter.limits ORDER BY name";
         let list =
             Query::new("limit_list", sql).read(&self.0.store, |row| skip_invalid(stored(row)));
@@ -269,14 +276,16 @@ impl Registry {
     /// Those of the database. The limiter keeps its limits then.
     pub async fn reload(&self) -> Result<(), StoreError> {
         let _one_at_a_time = self.0.reloading.lock().await;
+        // The database may have been restored.
+        self.0.override_count.forget();
         let mut limits = Vec::new();
         let mut placements = Vec::new();
         let stored = self.list().await?.into_iter();
         for stored in stored.filter(|stored| !self.is_fixed(stored.limit.name())) {
             let mut limit = stored.limit;
             if let Some(placement) = stored.placement {
+                let is_local = (self.0.placing.is_local)(limit.name(), &placement);
                 placements.push((limit.name().clone(), placement));
-                let is_local = (self.0.placing.is_local)(&limit);
                 limit = limit.kept_locally(is_local);
             }
             limits.push((limit, stored.updated_at));
@@ -396,6 +405,10 @@ impl Consumer for Reloader<'_> {
         let has_change = page.entries.iter().any(|entry| entry.change.topic == TOPIC);
         if self.is_stale || page.has_gap || has_change {
             self.registry.reload().await?;
+        } else {
+            let changes = page.entries.iter().map(|entry| &entry.change);
+            let changed = changes.filter_map(changed_override).collect();
+            self.registry.reload_overrides(changed).await?;
         }
         self.is_stale = false;
         Ok(())

@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 
 mod api;
+mod bucket_keys;
 pub mod buckets;
 pub mod grpc;
 mod module;

@@ -8,9 +8,9 @@ use stanchion_limiter::registry::{Placed, Placing};
 use stanchion_limiter::{Limit, LimitName};
 use stanchion_web::{Callers, RouteLimit, StoredLimits};
 
-use crate::settings::{LimitEntry, LimiterSection, Per};
+use crate::settings::{LimiterSection, Per};
 
-/// The requests that a limit covers.
+/// The requests that a limit covers, and where they are counted.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq, Serialize)]
 pub struct Placement {
     /// Key of the buckets.
@@ -19,6 +19,9 @@ pub struct Placement {
     pub callers: Callers,
     /// Routes that the limit applies to. An empty list means all routes.
     pub routes: Vec<String>,
+    /// Whether the limit has `shared = false`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_local: bool,
 }
 
 impl Placement {
@@ -81,12 +84,11 @@ pub(crate) fn placing(section: &LimiterSection, routes: StoredLimits) -> Placing
         return Placing::default();
     }
     let configured = section
-        .limits
+        .active_limits()
         .iter()
         .filter(|limit| limit.is_in_front())
         .count();
     let max = MAX_CHECKS.saturating_sub(configured);
-    let backend = section.backend;
     let ipv6_prefix = section.ipv6_prefix;
     let apply = move |mut placed: Vec<Placed>| {
         // The configuration may have grown since they were stored.
@@ -100,7 +102,7 @@ pub(crate) fn placing(section: &LimiterSection, routes: StoredLimits) -> Placing
     };
     Placing {
         max,
-        is_local: Box::new(move |limit| !LimitEntry::is_shared_on_routes(limit, backend, true)),
+        is_local: Box::new(|name, json| Placement::from_stored(name, json).is_local),
         apply: Box::new(apply),
     }
 }

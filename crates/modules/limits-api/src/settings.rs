@@ -9,7 +9,7 @@ use stanchion_kernel::settings::ServerUrl;
 use stanchion_limiter::backend::MemoryConfig;
 use stanchion_limiter::client::IPV6_PREFIX;
 
-use crate::grpc::Rule;
+use crate::grpc::{InvalidRules, Rule, Rules};
 
 pub use entry::{FallbackWord, InitialWord, LimitEntry, Per, RateText};
 
@@ -19,10 +19,9 @@ section! {
         /// Whether limits apply to the routes of this API. Other services can check limits either
         /// way.
         enabled: bool = true, Boolean;
-        /// Where shared buckets are stored. With `database`, limits on routes stay in each server's
-        /// memory unless they are slow or have `shared = true`; with `memory`, all limits do.
-        /// `gossip` needs a build with the feature `gossip`. `docs/distributed-limits.md` compares
-        /// the stores.
+        /// Where shared buckets are stored. With `database`, the built-in limit stays in each
+        /// server's memory; with `memory`, all limits do. `gossip` needs a build with the feature
+        /// `gossip`. `docs/distributed-limits.md` compares the stores.
         backend: BackendWord = BackendWord::Database, Choice(&["database", "memory", "redis", "redis-cluster", "gossip"]);
         /// Maximum number of partly used buckets per limit, in memory and in the database.
         /// Additional bucket keys share overflow buckets.
@@ -65,9 +64,31 @@ section! {
         envoy_listen: Option<SocketAddr> = None, Address;
         /// Limits for Envoy's descriptors. `docs/distributed-limits.md` describes their keys.
         envoy_rules: Vec<Rule> = Vec::new(), Tables("`domain`, `entries` and `limit`");
-        /// Rate limits. Setting this list replaces the default limit. `docs/limits.md` describes
-        /// their keys.
-        limits: Vec<LimitEntry> = vec![LimitEntry::anonymous()], Tables("`name`, `rate`, `burst` and `per`");
+        /// Rate limits, in addition to the built-in limit `anonymous`. An empty list means no limit
+        /// at all. `docs/limits.md` describes their keys, and how to replace the built-in limit.
+        limits: Option<Vec<LimitEntry>> = None, Tables("`name`, `rate`, `burst` and `per`");
+    }
+}
+
+impl LimiterSection {
+    /// Returns the enabled limits of the configuration, and the built-in one unless they replace
+    /// it.
+    pub fn active_limits(&self) -> Vec<LimitEntry> {
+        let built_in = LimitEntry::built_in(self.backend);
+        let Some(configured) = &self.limits else {
+            return vec![built_in];
+        };
+        let is_replaced = configured.is_empty()
+            || configured
+                .iter()
+                .any(|entry| entry.name == built_in.name || entry.limits_every_visitor());
+        let enabled = configured.iter().filter(|entry| entry.enabled).cloned();
+        enabled.chain((!is_replaced).then_some(built_in)).collect()
+    }
+
+    /// Returns the validated rules for Envoy.
+    pub fn rules(&self) -> Result<Rules, InvalidRules> {
+        Ok(Rules::new(self.envoy_rules.clone())?.with_ipv6_prefix(self.ipv6_prefix))
     }
 }
 

@@ -1,9 +1,9 @@
 use std::fmt;
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::IpAddr;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
-use stanchion_kernel::Uuid;
+use stanchion_kernel::{Uuid, client_network};
 
 use crate::{Class, UnknownName};
 
@@ -38,15 +38,9 @@ impl Scope {
     /// Returns an IPv4 address, or the /64 network of an IPv6 address, in which one client can
     /// choose any address.
     ///
-    /// For 6to4 (RFC 3056) it is the /48 network, because that belongs to a single IPv4 address.
+    /// [`client_network`] has the exceptions for 6to4 and NAT64.
     pub fn network(address: IpAddr) -> IpAddr {
-        match address.to_canonical() {
-            IpAddr::V6(address) if address.segments()[0] == 0x2002 => {
-                Ipv6Addr::from_bits(address.to_bits() >> 80 << 80).into()
-            }
-            IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
-            address => address,
-        }
+        client_network(address, 64).0
     }
 }
 
@@ -108,5 +102,11 @@ mod tests {
         let client = |text: &str| Scope::client(text.parse().unwrap());
         assert_eq!(client("2002:cb00:7107:1::"), client("2002:cb00:7107:2::"));
         assert_ne!(client("2002:cb00:7107:1::"), client("2002:cb00:7108:1::"));
+    }
+
+    #[test]
+    fn a_nat64_address_is_the_client_with_its_ipv4_address() {
+        let scope: Scope = "client:64:ff9b::203.0.113.7".parse().unwrap();
+        assert_eq!(scope.to_string(), "client:203.0.113.7");
     }
 }

@@ -11,7 +11,7 @@ use crate::LimiterError;
 use crate::operation::{Operation, Response};
 
 /// Reason of a call that was not sent.
-const QUEUE_FULL: &str = "too many calls are waiting for the store";
+pub(super) const QUEUE_FULL: &str = "too many calls are waiting for the store";
 /// Reason of a call that has failed although the store works.
 pub(super) const ROW_LOCKED: &str = "another client has locked the bucket";
 /// Longest wait of a caller for the trial of an open circuit breaker.
@@ -36,6 +36,13 @@ pub(super) struct PendingCall {
     /// Moment at which the caller stops waiting.
     until: Duration,
     reply: oneshot::Sender<Reply>,
+}
+
+impl PendingCall {
+    /// Whether the caller still waits. Otherwise, the call's tokens would be lost.
+    pub(super) fn is_awaited(&self, now: Duration) -> bool {
+        self.until > now && !self.reply.is_closed()
+    }
 }
 
 /// Bounded queue of calls, as seen by the callers.
@@ -146,15 +153,21 @@ impl CallQueue {
 
 impl WaitingCalls {
     /// Waits for the next calls; `None` when the queue is closed. Calls whose callers no longer
-    /// wait are removed, because their tokens would be lost.
+    /// wait are removed.
     pub(super) async fn next(&mut self, max_batch_size: usize) -> Option<Vec<PendingCall>> {
         let mut calls = Vec::new();
         if self.calls.recv_many(&mut calls, max_batch_size).await == 0 {
             return None;
         }
         let now = self.clock.monotonic();
-        calls.retain(|call| call.until > now && !call.reply.is_closed());
+        calls.retain(|call| call.is_awaited(now));
         Some(calls)
+    }
+
+    /// Whether [`WaitingCalls::next`] would have to wait.
+    #[cfg(feature = "store")]
+    pub(super) fn is_empty(&self) -> bool {
+        self.calls.is_empty()
     }
 }
 

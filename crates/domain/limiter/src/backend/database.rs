@@ -1,4 +1,6 @@
+mod backlog;
 mod postgres;
+mod shortages;
 mod sqlite;
 #[cfg(test)]
 mod tests;
@@ -12,6 +14,8 @@ use stanchion_kernel::breaker::BreakerConfig;
 use stanchion_kernel::observe::breaker;
 use stanchion_store::{Backend, Store, StoreError};
 
+use self::backlog::Backlog;
+use self::shortages::Shortages;
 use super::BucketStore;
 use super::calls::{
     CallQueue, PendingCall, ROW_LOCKED, Reply, WaitingCalls, breaker_config, reply, unavailable,
@@ -19,7 +23,8 @@ use super::calls::{
 use crate::operation::{BucketRef, DurableBuckets, Operation, Response, Row, namespace};
 use crate::{LimiterError, observe};
 
-/// Most operations that wait for the database. Further ones fail immediately.
+/// Most operations in the backlog, and most that can arrive during one transaction. Further ones
+/// fail.
 const MAX_WAITING: usize = 4_096;
 /// Most operations of one transaction.
 const MAX_BATCH: usize = 64;
@@ -40,8 +45,10 @@ const PRUNE_PERIOD_US: u64 = 600_000_000;
 /// [`Leased`](super::Leased) to avoid most of the writes.
 ///
 /// Operations that arrive while a transaction is running are batched into the next one, so a server
-/// needs only one connection for them. If another client keeps a row locked, only the operations on
-/// that row fail.
+/// needs only one connection for them. If they do not all fit, the limits take turns. If another
+/// client keeps a row locked, only the operations on that row fail.
+///
+/// A denial changes no row. Once the server has seen a bucket run short, a denial is a plain read.
 ///
 /// Each limit can have a bounded number of buckets that are not full. Beyond that, new keys share
 /// 256 overflow buckets, so a key may be denied early but never exceeds its limit. A server counts
@@ -59,6 +66,8 @@ pub struct Database {
 
 /// Number of buckets by limit.
 type Counts = BTreeMap<String, usize>;
+/// The rows that exist by their keys, and the database's time in microseconds.
+type Loaded = (BTreeMap<String, Row>, u64);
 /// Results of a transaction, and the keys of its new rows.
 type Performed = (Vec<Reply>, BTreeSet<String>);
 
@@ -154,7 +163,20 @@ impl BucketStore for Database {
 
 /// Performs calls in batches until the [`Database`] is dropped.
 async fn serve(store: Store, mut waiting: WaitingCalls, rows: Arc<Rows>) {
-    while let Some(mut calls) = waiting.next(MAX_BATCH).await {
+    let mut backlog = Backlog::default();
+    let mut shortages = Shortages::default();
+    loop {
+        if backlog.is_empty() || !waiting.is_empty() {
+            let Some(arrived) = waiting.next(MAX_WAITING).await else {
+                return;
+            };
+            backlog.add(arrived, MAX_WAITING);
+        }
+        let now = store.clock().monotonic();
+        let mut calls = backlog.take(MAX_BATCH, now);
+        let is_read = |call: &mut PendingCall| shortages.expects_no_change(&call.operation, now);
+        let reads = calls.extract_if(.., is_read).collect();
+        calls.extend(answer_by_reading(&store, reads, &mut shortages).await);
         let mut performed = perform(&store, &calls, &rows).await;
         if let (Err(StoreError::Busy(_)), Backend::Postgres(postgres)) =
             (&performed, store.backend())
@@ -171,11 +193,56 @@ async fn serve(store: Store, mut waiting: WaitingCalls, rows: Arc<Rows>) {
                 performed = perform(&store, &calls, &rows).await;
             }
         }
+        let now = store.clock().monotonic();
+        for (operation, response) in operations(&calls).zip(performed.iter().flatten()) {
+            if let Ok(response) = response {
+                shortages.record(operation, response, now);
+            }
+        }
         reply(
             calls,
             performed.map_err(|error| unavailable(&error.to_string())),
         );
     }
+}
+
+/// Answers the calls that change no row, and returns the others.
+async fn answer_by_reading(
+    store: &Store,
+    calls: Vec<PendingCall>,
+    shortages: &mut Shortages,
+) -> Vec<PendingCall> {
+    if calls.is_empty() {
+        return calls;
+    }
+    observe::batch(calls.len());
+    let wanted = keys(operations(&calls));
+    let loaded = match store.backend() {
+        Backend::Sqlite(sqlite) => sqlite::peek(sqlite, store.clock(), wanted).await,
+        Backend::Postgres(postgres) => postgres::peek(postgres, wanted).await,
+    };
+    let (rows, now_us) = match loaded {
+        Ok(loaded) => loaded,
+        Err(error) => {
+            reply(calls, Err(unavailable(&error.to_string())));
+            return Vec::new();
+        }
+    };
+    let now = store.clock().monotonic();
+    let mut writes = Vec::new();
+    for call in calls {
+        let own = call.operation.buckets().flat_map(BucketRef::rows);
+        let own = own.filter_map(|key| rows.get(&key).map(|row| (key, row.clone())));
+        let mut buckets = DurableBuckets::new(own.collect());
+        let response = buckets.perform(now_us, &call.operation);
+        if buckets.changed().next().is_some() {
+            writes.push(call);
+        } else {
+            shortages.record(&call.operation, &response, now);
+            reply(vec![call], Ok(vec![Ok(response)]));
+        }
+    }
+    writes
 }
 
 fn operations(calls: &[PendingCall]) -> impl Iterator<Item = &Operation> {

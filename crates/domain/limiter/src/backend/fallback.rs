@@ -14,7 +14,8 @@ use crate::{Check, Decision, Initial, Limit, LimiterError, ServerCount};
 /// * `Deny` returns the backend's error.
 /// * `Allow` allows every call.
 /// * `Share` enforces this server's share of the limit, such as a quarter with four servers, using
-///   buckets in memory. They start empty, and a cost above the share's burst is denied.
+///   buckets in memory. They start empty, and a cost above the share's burst is denied. A quota
+///   that its share would deny gets the backend's error.
 ///
 /// A backend can fail for only some of its keys, so one response does not end the outage. The
 /// buckets in memory are dropped when the backend responds and they have not been needed for 10
@@ -141,11 +142,28 @@ impl WithFallback {
     ) -> Result<Vec<Decision>, LimiterError> {
         let shares = checks.iter().map(|check| self.share(check.limit(), &error));
         let shares = shares.collect::<Result<Vec<_>, _>>()?;
-        if let Some(denials) = deny_above_shares(checks, &shares) {
-            return Ok(denials);
+        let decisions = match deny_above_shares(checks, &shares) {
+            Some(denials) => denials,
+            None => self.check_shares(checks, &shares).await?,
+        };
+        // Such a denial would tell a customer that their plan is used up, which nobody knows.
+        let is_guess = |(check, decision): (&Check<'_>, &Decision)| {
+            let limit = check.limit();
+            decision.is_violated() && limit.quota().is_some() && limit.initial() != Initial::Full
+        };
+        if checks.iter().zip(&decisions).any(is_guess) {
+            return Err(error);
         }
+        Ok(decisions)
+    }
+
+    async fn check_shares(
+        &self,
+        checks: &[Check<'_>],
+        shares: &[Option<Limit>],
+    ) -> Result<Vec<Decision>, LimiterError> {
         let mut local = Vec::new();
-        for (check, share) in checks.iter().zip(&shares) {
+        for (check, share) in checks.iter().zip(shares) {
             if let Some(share) = share {
                 local.push(Check::new(share, check.key(), check.cost())?);
             }
@@ -156,7 +174,7 @@ impl WithFallback {
         let outage = self.outage();
         let mut decided = outage.shares.check(&local).await?.into_iter();
         let allowed = decided.as_slice().iter().all(|decision| decision.allowed);
-        let responses = checks.iter().zip(&shares);
+        let responses = checks.iter().zip(shares);
         let response = |(check, share): (&Check<'_>, &Option<Limit>)| match share {
             None => unlimited(check, allowed),
             Some(_) => decided.next().map_or_else(

@@ -184,6 +184,7 @@ impl Redis {
             shape: limit.shape(),
             origin: limit.origin().clone(),
             marker: None,
+            former_marker: None,
             quota: None,
             receipt: None,
         };
@@ -203,7 +204,9 @@ impl Redis {
             let (tag, mut bucket) = self.bucket(check.limit(), check.key(), first + n);
             let name = bucket.key.strip_suffix(check.key()).unwrap_or_default();
             let name = name.trim_end_matches(':');
-            bucket.marker = check.id().map(|id| format!("{name}#ids:{id}"));
+            let marker = |id| format!("{name}#ids:{id}");
+            bucket.marker = check.id().map(marker);
+            bucket.former_marker = check.former_id().map(marker);
             let cost = match check.cost() {
                 MAX_COST => MAX_COST,
                 cost => (cost + u64::from(n)) / u64::from(parts),

@@ -46,6 +46,7 @@ fn shown(check: &Check<'_>, decision: Decision) -> Decision {
     Decision {
         allowed: true,
         retry_after: Duration::ZERO,
+        is_shadow_denial: !decision.allowed,
         ..decision
     }
 }

@@ -90,4 +90,14 @@ pub(super) async fn a_cost_with_an_id_is_applied_once(subject: Subject) {
         backend.refund(costing(2, "third")).await.expect("a result");
         assert_eq!(charge(&**backend, &limit, 0).await.remaining, 6);
     }
+    for (id, former_id, remaining) in [
+        ("renamed", "first", 6),
+        ("fourth", "unknown", 5),
+        ("fourth", "unknown", 5),
+        ("fifth", "unknown", 4),
+    ] {
+        let check = costing(1, id).with_former_id(Some(former_id));
+        let charged = subject.backend.charge(check.expect("a check")).await;
+        assert_eq!(charged.expect("a result").remaining, remaining, "{id}");
+    }
 }

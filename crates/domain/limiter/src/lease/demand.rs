@@ -11,6 +11,11 @@ pub const MAX_CHUNK: u64 = (1 << 48) - 1;
 /// Smallest burst for each server of a limit that is leased. One lease has at most a quarter of a
 /// server's part, and a lease of fewer than [`LEAST_CHUNK`] tokens would save too few calls.
 const LEAST_BURST: u64 = 4 * LEAST_CHUNK;
+/// Size of the largest lease from which a limit can spare the unspent tokens of the smallest.
+const AMPLE_CHUNK: u64 = 10 * LEAST_CHUNK;
+/// Recent spending from which such a limit is leased. A lease takes two calls, to get it and to
+/// return it, so it only pays off from the third check.
+const LEAST_RECENT_TOKENS: u64 = 3;
 
 /// Settings that decide when a server leases tokens, and how many.
 #[derive(Clone, Debug)]
@@ -48,7 +53,8 @@ impl Terms {
     }
 
     /// Returns the size of the next lease, based on this server's recent spending. Returns `None`
-    /// if even the smallest lease would expire before it is used up.
+    /// if even the smallest lease would expire before it is used up, unless it saves calls and the
+    /// limit is so large that no other server will miss its tokens.
     ///
     /// The size does not depend on the tokens left in the bucket, because under overload those are
     /// always close to zero. Sized by spending, the leases of all servers then add up to the
@@ -58,7 +64,9 @@ impl Terms {
         let spent = demand.within(self.horizon, now_us);
         let in_a_life = within(spent, self.horizon, self.lifetime);
         let largest = self.largest(limit);
-        (in_a_life >= LEAST_CHUNK).then(|| spent.max(LEAST_CHUNK).min(largest))
+        let is_affordable =
+            largest >= AMPLE_CHUNK && demand.recent(self.horizon, now_us) >= LEAST_RECENT_TOKENS;
+        (in_a_life >= LEAST_CHUNK || is_affordable).then(|| spent.max(LEAST_CHUNK).min(largest))
     }
 }
 
@@ -100,6 +108,12 @@ impl Demand {
     pub fn is_over(&self, after: Duration, now_us: u64) -> bool {
         // The first token after a window starts the next one, so an old window had none since.
         now_us.saturating_sub(self.since_us) >= micros(after)
+    }
+
+    /// Returns the tokens of the current window and the previous one.
+    fn recent(mut self, horizon: Duration, now_us: u64) -> u64 {
+        self.add(horizon, now_us, 0);
+        self.tokens.saturating_add(self.before)
     }
 
     /// Estimates the tokens spent per `horizon`, from the previous window or the current one,

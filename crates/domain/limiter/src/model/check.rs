@@ -19,6 +19,7 @@ pub struct Check<'a> {
     cost: u64,
     is_postpaid: bool,
     id: Option<&'a str>,
+    former_id: Option<&'a str>,
     receipt: Option<Receipt>,
 }
 
@@ -43,6 +44,7 @@ impl<'a> Check<'a> {
             cost,
             is_postpaid: false,
             id: None,
+            former_id: None,
             receipt: None,
         })
     }
@@ -85,6 +87,16 @@ impl<'a> Check<'a> {
         Ok(Self { id, ..self })
     }
 
+    /// Also treats a check [with an id](Check::with_id) as a retry if a cost with `former_id` was
+    /// applied. Use it for [`RETRY_WINDOW`] after you have changed how you derive ids.
+    ///
+    /// # Errors
+    /// [`LimiterError::InvalidKey`] when the id is empty or longer than a key.
+    pub fn with_former_id(self, former_id: Option<&'a str>) -> Result<Self, LimiterError> {
+        self.with_id(former_id)?;
+        Ok(Self { former_id, ..self })
+    }
+
     /// Asks the database to record the tokens that this check takes, so that they can be given
     /// back. [`Decision::has_receipt`] says whether it did. Postpaid costs and other backends get
     /// no receipt.
@@ -108,6 +120,12 @@ impl<'a> Check<'a> {
     #[must_use]
     pub fn id(&self) -> Option<&'a str> {
         self.id.filter(|_| self.cost > 0)
+    }
+
+    /// The id from [`Check::with_former_id`], if the check has an [id](Check::id).
+    #[must_use]
+    pub fn former_id(&self) -> Option<&'a str> {
+        self.id().and(self.former_id)
     }
 
     /// Whether the cost is taken even if the call is denied.

@@ -28,6 +28,8 @@ pub struct Decision {
     pub bound: u64,
     /// Whether the store has recorded the check's [receipt](Check::with_receipt).
     pub has_receipt: bool,
+    /// Whether this limit would have denied the call, were it not in shadow mode.
+    pub is_shadow_denial: bool,
 }
 
 impl Decision {
@@ -43,6 +45,7 @@ impl Decision {
             reset_after: level.until_full,
             bound: bound.saturating_add(level.owed),
             has_receipt: false,
+            is_shadow_denial: false,
         }
     }
 
@@ -58,6 +61,7 @@ impl Decision {
             reset_after: Duration::ZERO,
             bound: 0,
             has_receipt: false,
+            is_shadow_denial: false,
         }
     }
 

@@ -4,7 +4,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use crate::bucket::Shape;
-use crate::{Initial, LimitHistory, Origin, Quota, Rate};
+use crate::{Initial, LimitHistory, MAX_PLANS, Origin, Plans, Quota, Rate};
 
 /// Longest name of a limit, in bytes.
 pub const MAX_NAME: usize = 64;
@@ -59,6 +59,7 @@ pub struct Limit {
     parts: NonZeroU16,
     origin: Origin,
     quota: Option<Quota>,
+    plans: Option<Plans>,
 }
 
 /// What a limit does while its backend is unavailable.
@@ -101,6 +102,7 @@ impl Limit {
             origin: Origin::default(),
             parts: NonZeroU16::MIN,
             quota: None,
+            plans: None,
         })
     }
 
@@ -114,6 +116,32 @@ impl Limit {
     pub fn with_quota(mut self, quota: Option<Quota>) -> Self {
         self.quota = quota;
         self
+    }
+
+    /// Gives a quota an allowance for each plan; see [`Limit::for_plan`].
+    #[must_use]
+    pub fn with_plans(mut self, plans: Option<Plans>) -> Self {
+        self.plans = plans;
+        self
+    }
+
+    /// Returns the quota with the allowance of a plan instead of its burst, or `None` if it has no
+    /// such plan, or the allowance is no valid burst.
+    ///
+    /// A key has the same count under all plans, so a customer who upgrades keeps what they have
+    /// used. [`Limiter::for_key`](crate::Limiter::for_key) still prefers the key's override.
+    #[must_use]
+    pub fn for_plan(&self, plan: &str) -> Option<Self> {
+        let tokens = *self.plans.as_ref()?.allowances().get(plan)?;
+        let rate = self.quota.as_ref()?.bucket_rate(tokens);
+        let planned = Self {
+            rate,
+            shape: Shape::new(rate, tokens).ok()?,
+            parts: NonZeroU16::MIN,
+            ..self.clone()
+        };
+        // The history has the quota's own rates, which a fallback must not apply to the plan.
+        Some(planned.with_history(None))
     }
 
     /// Sets what the limit does while its backend is unavailable.
@@ -289,6 +317,12 @@ impl Limit {
         self.quota.as_ref()
     }
 
+    /// Its plans, if it is a quota that has some.
+    #[must_use]
+    pub fn plans(&self) -> Option<&Plans> {
+        self.plans.as_ref()
+    }
+
     /// Tokens of a full bucket.
     #[must_use]
     pub fn burst(&self) -> u64 {
@@ -377,4 +411,9 @@ pub enum InvalidLimit {
     /// Unknown time zone of a quota.
     #[error("a quota's time zone must be an IANA name, such as `Europe/Berlin` or `UTC`")]
     TimeZone,
+    /// Too many plans, or an invalid name of one.
+    #[error(
+        "a quota can have {MAX_PLANS} plans, whose names have 1 to {MAX_NAME} letters, digits, `-`, `_` and `.`"
+    )]
+    Plans,
 }

@@ -199,8 +199,9 @@ impl DurableBuckets {
             return;
         }
         let row = match &bucket.quota {
-            // This also frees a key from a period in the future, after the clock was ahead.
-            Some(quota) if is_reset => Row::Usage(Usage::at(now_us, quota, None)),
+            Some(quota) if is_reset => {
+                Row::Usage(self.usage(now_us, bucket, quota).reset(now_us, quota))
+            }
             Some(_) if tokens == 0 => return,
             Some(quota) => {
                 let mut usage = self.usage(now_us, bucket, quota);
@@ -286,10 +287,11 @@ impl DurableBuckets {
         let Some(key) = &bucket.marker else {
             return cost;
         };
-        if self
-            .token_bucket(key)
-            .is_some_and(|marker| !marker.is_full(now_us))
-        {
+        let mut markers = bucket.former_marker.iter().chain([key]);
+        if markers.any(|key| {
+            self.token_bucket(key)
+                .is_some_and(|marker| !marker.is_full(now_us))
+        }) {
             return 0;
         }
         let marker = LendingBucket::new(Bucket::empty(now_us), Shape::MARKER);
@@ -354,8 +356,14 @@ impl DurableBuckets {
         self.room.get(namespace(key)) != Some(&0)
     }
 
-    fn keep(&mut self, bucket: &BucketRef, key: String, row: Row) {
+    fn keep(&mut self, bucket: &BucketRef, key: String, mut row: Row) {
         if !self.loaded.contains_key(&bucket.key) {
+            // A copy of an overflow bucket must not bill its key for the others' previous period.
+            if let Row::Usage(usage) = &mut row
+                && key == bucket.key
+            {
+                usage.previously_used = 0;
+            }
             let missing = bucket.rows().filter(|key| !self.loaded.contains_key(key));
             self.assumed_missing.extend(missing);
         }

@@ -27,17 +27,21 @@ mod stored {
     use std::time::Duration;
 
     use super::{LendingBucket, ReceiptRecord, Row, Usage};
-    use crate::RECEIPT_LIFETIME;
     use crate::lease::micros;
+    use crate::{Period, RECEIPT_LIFETIME};
 
-    const USAGE: u64 = 1;
+    /// A monthly quota's row from before the migration `0003_plans` has this kind too, until its
+    /// next change.
+    const DAILY_USAGE: u64 = 1;
     const RECEIPT: u64 = 2;
+    const MONTHLY_USAGE: u64 = 3;
     /// Shortest time for which the row of a full bucket is kept. An open transaction with an
     /// earlier time may still need it.
     const KEEP_FULL: Duration = Duration::from_mins(1);
-    /// Time for which a quota's usage is kept after its period, in case the clock is set back into
-    /// that period.
-    const KEEP_USAGE: Duration = Duration::from_hours(7 * 24);
+    /// Time for which a day's usage is kept afterwards, in case the clock is set back into it.
+    const KEEP_DAILY_USAGE: Duration = Duration::from_hours(7 * 24);
+    /// Time for which a month's usage is kept afterwards. It is listed during the next month.
+    const KEEP_MONTHLY_USAGE: Duration = Duration::from_hours(32 * 24);
 
     /// The form in which a store keeps it. Like a bucket, the other kinds have five little-endian
     /// numbers of 8 bytes. The first one is zero, which no bucket has, and the second one is the
@@ -48,7 +52,19 @@ mod stored {
         pub fn to_bytes(&self) -> Vec<u8> {
             let numbers = match self {
                 Self::Bucket(bucket) => return bucket.to_bytes(),
-                Self::Usage(usage) => [0, USAGE, usage.used, 0, usage.period_end_us],
+                Self::Usage(usage) => {
+                    let kind = match usage.period {
+                        Period::Day => DAILY_USAGE,
+                        Period::Month => MONTHLY_USAGE,
+                    };
+                    [
+                        0,
+                        kind,
+                        usage.used,
+                        usage.previously_used,
+                        usage.period_end_us,
+                    ]
+                }
                 Self::Receipt(record) => [
                     0,
                     RECEIPT,
@@ -65,9 +81,21 @@ mod stored {
         pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
             let numbers: [[u8; 8]; 5] = *bytes.as_chunks().0.first_chunk()?;
             match numbers.map(u64::from_le_bytes) {
-                [0, USAGE, used, _, period_end_us] => Some(Self::Usage(Usage {
+                [
+                    0,
+                    kind @ (DAILY_USAGE | MONTHLY_USAGE),
                     used,
+                    previously_used,
                     period_end_us,
+                ] => Some(Self::Usage(Usage {
+                    used,
+                    previously_used,
+                    period_end_us,
+                    period: if kind == DAILY_USAGE {
+                        Period::Day
+                    } else {
+                        Period::Month
+                    },
                 })),
                 [0, RECEIPT, tokens, issued_us, period_end_us] => {
                     Some(Self::Receipt(ReceiptRecord {
@@ -94,7 +122,8 @@ mod stored {
         #[must_use]
         pub fn kept_until_us(&self) -> u64 {
             let margin = match self {
-                Self::Usage(_) => KEEP_USAGE,
+                Self::Usage(usage) if usage.period == Period::Month => KEEP_MONTHLY_USAGE,
+                Self::Usage(_) => KEEP_DAILY_USAGE,
                 Self::Bucket(_) | Self::Receipt(_) => KEEP_FULL,
             };
             self.used_until_us().saturating_add(micros(margin))

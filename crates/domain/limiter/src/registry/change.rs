@@ -2,9 +2,10 @@
 //! another.
 
 use stanchion_store::feed::{Change, Kind, append};
-use stanchion_store::query::Query;
+use stanchion_store::query::{Query, Row};
 use stanchion_store::{Store, StoreError, Tx};
 
+use super::overrides::{FIND_OVERRIDE, OVERRIDE_TOPIC, OverrideCount};
 use super::row::{LimitRow, skip_invalid, stored};
 use super::{FIND, MAX_OVERRIDES, MAX_STORED, Precondition, RegistryError, Stored, TOPIC};
 use crate::{Limit, LimitName};
@@ -20,8 +21,6 @@ pub(super) const DELETE: [&str; 3] = [
 ];
 pub(super) const DELETE_OVERRIDE: &str =
     "DELETE FROM stanchion_limiter.overrides WHERE name = $1 AND key = $2 RETURNING key";
-const SAME_OVERRIDE: &str = "SELECT key FROM stanchion_limiter.overrides
-    WHERE name = $1 AND key = $2 AND tokens = $3 AND period_us = $4 AND burst = $5";
 
 /// A change of one limit in progress. It is rolled back unless one of its methods succeeds.
 pub(super) struct LimitChange {
@@ -111,7 +110,8 @@ impl LimitChange {
             .bind(placement)
             .bind(self.version)
             .bind(row.quota_period)
-            .bind(row.quota_time_zone);
+            .bind(row.quota_time_zone)
+            .bind(row.quota_plans);
         let stored = only(put.run_in(&mut self.tx, stored).await?)?;
         if old.is_some_and(|old| old.limit == stored.limit && old.placement == stored.placement) {
             self.if_changed.clear();
@@ -147,34 +147,57 @@ impl LimitChange {
         key: &str,
         by: Option<LimitRow>,
         is_fixed: bool,
+        count: &OverrideCount,
     ) -> Result<(), RegistryError> {
+        let name = self.name.clone();
         let of_key = |sql| {
             Query::new("limit_set_override", sql)
-                .bind(self.name.clone())
+                .bind(name.clone())
                 .bind(key.to_owned())
         };
-        let (query, error_if_unchanged) = match by {
-            None => (of_key(DELETE_OVERRIDE), RegistryError::NotFound),
+        let write = match by {
+            None => of_key(DELETE_OVERRIDE),
             Some(_) if self.current.is_none() && !is_fixed => return Err(RegistryError::NotFound),
             Some(row) => {
                 let numbers = [row.tokens, row.period_us, row.burst];
-                let same = numbers.into_iter().fold(of_key(SAME_OVERRIDE), Query::bind);
-                if !same.run_in(&mut self.tx, |_| Ok(())).await?.is_empty() {
+                let read = |old: &Row<'_>| -> Result<[i64; 3], StoreError> {
+                    Ok([old.get("tokens")?, old.get("period_us")?, old.get("burst")?])
+                };
+                let old = of_key(FIND_OVERRIDE)
+                    .run_in(&mut self.tx, read)
+                    .await?
+                    .pop();
+                if old.is_none() && !self.has_room_for_override(count).await? {
+                    return Err(RegistryError::TooManyOverrides);
+                }
+                if old == Some(numbers) {
                     self.if_changed.clear();
                 }
                 let put = of_key(include_str!("put_override.sql"));
-                let put = numbers
-                    .into_iter()
-                    .fold(put, Query::bind)
-                    .bind(MAX_OVERRIDES);
-                (put, RegistryError::TooManyOverrides)
+                numbers.into_iter().fold(put, Query::bind)
             }
         };
-        if query.run_in(&mut self.tx, |_| Ok(())).await?.is_empty() {
-            return Err(error_if_unchanged);
+        if write.run_in(&mut self.tx, |_| Ok(())).await?.is_empty() {
+            return Err(RegistryError::NotFound);
         }
-        self.commit(Kind::Updated).await?;
+        self.commit_as(OVERRIDE_TOPIC, format!("{name} {key}"), Kind::Updated)
+            .await?;
         Ok(())
+    }
+
+    async fn has_room_for_override(&mut self, known: &OverrideCount) -> Result<bool, StoreError> {
+        if known.proves_room(self.version) {
+            return Ok(true);
+        }
+        let sql = "SELECT count(*) AS overrides FROM stanchion_limiter.overrides";
+        let count = Query::new("limit_count_overrides", sql);
+        let count = only(
+            count
+                .run_in(&mut self.tx, |row| row.get("overrides"))
+                .await?,
+        )?;
+        known.record(count, self.version);
+        Ok(count < MAX_OVERRIDES)
     }
 
     async fn count(&mut self) -> Result<i64, StoreError> {
@@ -197,11 +220,22 @@ impl LimitChange {
         Query::new(name, sql).bind(self.name.clone())
     }
 
+    /// Commits a change of the limit itself, and returns its version.
+    async fn commit(self, kind: Kind) -> Result<i64, StoreError> {
+        let name = self.name.clone();
+        self.commit_as(TOPIC, name, kind).await
+    }
+
     /// Commits the change with its entry on the change feed, and returns its version.
-    async fn commit(mut self, kind: Kind) -> Result<i64, StoreError> {
+    async fn commit_as(
+        mut self,
+        topic: &'static str,
+        key: String,
+        kind: Kind,
+    ) -> Result<i64, StoreError> {
         let change = Change {
-            topic: TOPIC.into(),
-            key: self.name,
+            topic: topic.into(),
+            key,
             version: self.version,
             kind,
             state: None,

@@ -1,11 +1,12 @@
 //! Overrides: the rate and burst of single keys.
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use stanchion_kernel::Timestamp;
 use stanchion_store::StoreError;
+use stanchion_store::feed::Change;
 use stanchion_store::query::{Query, Row};
 
 use super::change::LimitChange;
@@ -16,6 +17,12 @@ use crate::{Check, Limit, LimitName, Rate};
 
 /// Largest number of overrides of all limits. Every server keeps them in memory.
 pub const MAX_OVERRIDES: i64 = 10_000;
+/// Topic of overrides on the change feed. The key of a change is the limit's name, a space, and the
+/// bucket key.
+pub(super) const OVERRIDE_TOPIC: &str = "override";
+
+pub(super) const FIND_OVERRIDE: &str = "SELECT name, key, tokens, period_us, burst, updated_at
+    FROM stanchion_limiter.overrides WHERE name = $1 AND key = $2";
 
 /// A rate and burst that replace those of a limit for one key, such as a customer with a larger
 /// plan.
@@ -45,6 +52,35 @@ impl Override {
             key,
             updated_at: row.time("updated_at")?,
         })
+    }
+}
+
+/// The number of overrides at the last count, and the version of the change that counted them.
+///
+/// Every change, on any server, takes the next version and adds at most one override. If there were
+/// 40 overrides at version 100, there are at most 540 at version 600, so that change need not count
+/// them again.
+#[derive(Debug, Default)]
+pub(super) struct OverrideCount(Mutex<Option<(i64, i64)>>);
+
+impl OverrideCount {
+    /// Whether the change with this version is certain to find room for another override.
+    pub(super) fn proves_room(&self, version: i64) -> bool {
+        self.lock().is_some_and(|(count, counted_at)| {
+            version >= counted_at && count + (version - counted_at) < MAX_OVERRIDES
+        })
+    }
+
+    pub(super) fn record(&self, count: i64, version: i64) {
+        *self.lock() = Some((count, version));
+    }
+
+    pub(super) fn forget(&self) {
+        *self.lock() = None;
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Option<(i64, i64)>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -81,9 +117,17 @@ impl Registry {
         let change = LimitChange::begin(&self.0.store, name).await?;
         change
             .if_changed(if_changed)
-            .set_override(key, row, self.is_fixed(name))
+            .set_override(key, row, self.is_fixed(name), &self.0.override_count)
             .await?;
-        self.reload_soon().await;
+        if limiter.limit(name).is_none() {
+            // Another server has just created the limit.
+            self.reload_soon().await;
+        } else if let Err(error) = self
+            .reload_overrides(vec![(name.clone(), key.to_owned())])
+            .await
+        {
+            tracing::warn!(%error, "cannot read the changed override; it will take effect later");
+        }
         // Otherwise the store would drop the bucket when it is full at the previous rate.
         if let Some(limit) = limiter.limit(name)
             && let Ok(nothing) = Check::new(&limiter.for_key(&limit, key), key, 0)
@@ -92,6 +136,40 @@ impl Registry {
         }
         Ok(())
     }
+
+    /// Reads the overrides of these limits and keys, and passes them to the limiter. A limit that
+    /// the limiter does not know yet gets its overrides from the reload that adds it.
+    pub(super) async fn reload_overrides(
+        &self,
+        changed: Vec<(LimitName, String)>,
+    ) -> Result<(), StoreError> {
+        let _one_at_a_time = self.0.reloading.lock().await;
+        let find = |(name, key): &(LimitName, String)| {
+            Query::new("limit_find_override", FIND_OVERRIDE)
+                .bind(name.to_string())
+                .bind(key.clone())
+        };
+        let queries = changed.iter().map(find).collect();
+        let convert = |row: &Row<'_>| skip_invalid(Override::from_row(row));
+        let found = Query::read_all(queries, &self.0.store, convert).await?;
+        for ((name, key), mut rows) in changed.into_iter().zip(found) {
+            if let Some(limit) = self.0.limiter.limit(&name) {
+                let stored = rows.pop().flatten();
+                let own = stored.map(|one| Arc::new(limit.overridden(&one.limit, one.updated_at)));
+                self.0.limiter.replace_override(name, key, own);
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns the limit and the bucket key of a change; `None` if it is not about an override.
+pub(super) fn changed_override(change: &Change) -> Option<(LimitName, String)> {
+    if change.topic != OVERRIDE_TOPIC {
+        return None;
+    }
+    let (name, key) = change.key.split_once(' ')?;
+    Some((name.parse().ok()?, key.to_owned()))
 }
 
 /// Joins overrides with their limits.

@@ -7,10 +7,12 @@
 use std::fmt;
 use std::sync::Arc;
 
-use crate::Limit;
+use crate::{Limit, LimitName};
 
 /// A limit of the [`Limiter`](crate::Limiter), with its placement.
 pub type Placed = (Arc<Limit>, String);
+
+type IsLocal = dyn Fn(&LimitName, &str) -> bool + Send + Sync;
 
 /// How a server applies stored limits to its own requests.
 ///
@@ -19,9 +21,9 @@ pub type Placed = (Arc<Limit>, String);
 pub struct Placing {
     /// Largest number of stored limits with a placement.
     pub max: usize,
-    /// Decides whether each server [keeps the buckets](Limit::kept_locally) of such a limit for
-    /// itself.
-    pub is_local: Box<dyn Fn(&Limit) -> bool + Send + Sync>,
+    /// Decides from its name and placement whether each server
+    /// [keeps the buckets](Limit::kept_locally) of such a limit for itself.
+    pub is_local: Box<IsLocal>,
     /// Receives all such limits after each reload, sorted by name.
     pub apply: Box<dyn Fn(Vec<Placed>) + Send + Sync>,
 }
@@ -31,7 +33,7 @@ impl Default for Placing {
     fn default() -> Self {
         Self {
             max: 0,
-            is_local: Box::new(|_| false),
+            is_local: Box::new(|_, _| false),
             apply: Box::new(drop),
         }
     }

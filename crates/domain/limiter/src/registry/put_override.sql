@@ -1,8 +1,6 @@
--- Changes nothing if there are $6 other overrides. On PostgreSQL, now() would be the time before
--- the wait for earlier changes.
+-- On PostgreSQL, now() would be the time before the wait for earlier changes.
 INSERT INTO stanchion_limiter.overrides (name, key, tokens, period_us, burst, updated_at)
-SELECT $1, $2, $3, $4, $5, clock_timestamp()
-WHERE (SELECT count(*) FROM stanchion_limiter.overrides WHERE name <> $1 OR key <> $2) < $6
+VALUES ($1, $2, $3, $4, $5, clock_timestamp())
 ON CONFLICT (name, key) DO UPDATE SET
     tokens = excluded.tokens, period_us = excluded.period_us, burst = excluded.burst, updated_at = excluded.updated_at
 RETURNING key

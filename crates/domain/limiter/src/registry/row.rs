@@ -5,7 +5,7 @@ use stanchion_store::StoreError;
 use stanchion_store::query::Row;
 
 use super::Stored;
-use crate::{Fallback, Initial, Limit, Period, Quota, Rate};
+use crate::{Fallback, Initial, Limit, Period, Plans, Quota, Rate};
 
 /// Columns of a limit in both databases.
 #[derive(Debug)]
@@ -22,6 +22,7 @@ pub(super) struct LimitRow {
     pub(super) durable: bool,
     pub(super) quota_period: Option<String>,
     pub(super) quota_time_zone: Option<String>,
+    pub(super) quota_plans: Option<String>,
 }
 
 /// Converts a row of the table of limits.
@@ -39,6 +40,7 @@ pub(super) fn stored(row: &Row<'_>) -> Result<Stored, StoreError> {
         durable: row.get("durable")?,
         quota_period: row.get("quota_period")?,
         quota_time_zone: row.get("quota_time_zone")?,
+        quota_plans: row.get("quota_plans")?,
     };
     Ok(Stored {
         limit: columns.limit()?,
@@ -92,6 +94,9 @@ impl LimitRow {
             durable: limit.is_durable(),
             quota_period: quota_period.map(str::to_owned),
             quota_time_zone: limit.quota().map(|quota| quota.time_zone().to_owned()),
+            quota_plans: limit
+                .plans()
+                .map(|plans| serde_json::json!(plans.allowances()).to_string()),
         })
     }
 
@@ -121,8 +126,13 @@ impl LimitRow {
             (Some("month"), Some(zone)) => Some(Quota::new(Period::Month, zone).ok()?),
             _ => return None,
         };
+        let plans = match &self.quota_plans {
+            None => None,
+            Some(json) => Some(Plans::new(serde_json::from_str(json).ok()?).ok()?),
+        };
         let limit = limit
             .with_quota(quota)
+            .with_plans(plans)
             .with_fallback(fallback)
             .in_shadow(self.shadow)
             .kept_durably(self.durable);

@@ -6,11 +6,12 @@ use stanchion_testkit::SqliteFile;
 use stanchion_testkit::{Plan, Postgres as Server};
 
 use super::change::{DELETE, DELETE_OVERRIDE, NEXT_VERSION, VERSION};
+use super::overrides::FIND_OVERRIDE;
 use super::{FIND, MIGRATIONS};
 
 const FILL_SQLITE: &str = "
 WITH RECURSIVE numbers (n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM numbers WHERE n < 1000)
-INSERT INTO stanchion_limiter_limits SELECT 'limit-' || n, 1, 1000000, 1, 'deny', NULL, 0, 1, n, 0, 'auto', NULL, 0, NULL, NULL
+INSERT INTO stanchion_limiter_limits SELECT 'limit-' || n, 1, 1000000, 1, 'deny', NULL, 0, 1, n, 0, 'auto', NULL, 0, NULL, NULL, NULL, NULL
 FROM numbers;
 INSERT INTO stanchion_limiter_histories SELECT name, '0 0' FROM stanchion_limiter_limits;
 INSERT INTO stanchion_limiter_overrides SELECT name, 'key', 1, 1, 1, 0 FROM stanchion_limiter_limits;
@@ -34,7 +35,7 @@ async fn every_statement_about_one_limit_is_served_by_an_index_on_sqlite() {
     let file = SqliteFile::temporary();
     migrated(&file.url()).await;
     file.execute(FILL_SQLITE);
-    for sql in [FIND, VERSION, NEXT_VERSION, DELETE_OVERRIDE]
+    for sql in [FIND, VERSION, NEXT_VERSION, FIND_OVERRIDE, DELETE_OVERRIDE]
         .into_iter()
         .chain(DELETE)
     {
@@ -51,7 +52,10 @@ async fn every_statement_about_one_limit_is_served_by_an_index_on_postgres() {
     migrated(database.url()).await;
     database.psql(FILL_POSTGRES).await;
     database.psql("VACUUM ANALYZE").await;
-    for sql in [FIND, VERSION, DELETE_OVERRIDE].into_iter().chain(DELETE) {
+    for sql in [FIND, VERSION, FIND_OVERRIDE, DELETE_OVERRIDE]
+        .into_iter()
+        .chain(DELETE)
+    {
         let plan = database.plan(for_postgres(sql), Plan::Generic).await;
         assert!(plan.contains("_pkey"), "{sql}\n{plan}");
     }

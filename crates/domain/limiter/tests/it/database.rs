@@ -6,22 +6,25 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use futures_util::future::{join_all, poll_immediate};
 use rusqlite::Connection;
 use sqlx::{Connection as _, PgConnection};
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_limiter::backend::{
-    BucketStore, Database, LeaseId, LeaseRequest, Leased, LeasedConfig, Lender as _,
+    Backend as _, BucketStore, Database, LeaseId, LeaseRequest, Leased, LeasedConfig, Lender as _,
 };
 use stanchion_limiter::conformance::{
     Admission, CASES, History, LENDER_CASES, LenderSubject, Sharing, Subject, examine,
 };
 use stanchion_limiter::operation::{Operation, Response};
 use stanchion_limiter::registration::Registration;
-use stanchion_limiter::{Limit, LimiterError, Rate, ServerCount};
+use stanchion_limiter::{Check, Limit, LimiterError, Rate, ServerCount};
 use stanchion_store::postgres::{query, query_as};
+use stanchion_store::query::Query;
 use stanchion_store::{Backend as Kind, Store, StoreError};
 use stanchion_testkit::{
-    Postgres, PostgresOptions, TestDatabase, assert_matches, eventually, on_both_databases,
+    Postgres, PostgresOptions, SqliteFile, TestDatabase, assert_matches, eventually,
+    on_both_databases,
 };
 
 use crate::calls::{allows, assert_overflow_is_strict, check, daily, left, try_check};
@@ -87,6 +90,7 @@ on_both_databases! {
     a_limit_that_was_created_while_the_clock_was_ahead_fills
     a_bucket_that_was_emptied_while_the_clock_was_ahead_refills
     most_checks_of_a_leased_limit_cost_no_write
+    denials_and_lookups_cost_no_write
     two_servers_admit_the_limit_and_a_lost_transaction_one_burst_more
     only_rows_of_full_buckets_are_deleted
     keys_beyond_the_bound_of_a_limit_share_a_bucket_until_others_are_full
@@ -192,6 +196,33 @@ async fn most_checks_of_a_leased_limit_cost_no_write(database: TestDatabase) {
     leased.give_back_all().await.expect("returned");
     let left = left(&*counted, &limit, "k").await;
     assert!((80_000..80_100).contains(&left), "{left}");
+}
+
+async fn denials_and_lookups_cost_no_write(database: TestDatabase) {
+    let store = store(&database.url()).await;
+    let here = Database::new(&store, ROOM);
+    let there = Database::new(&store, ROOM);
+    let limit = daily("limit", 2);
+    assert!(check(&here, &limit, "empty", 2).await.allowed);
+    assert!(!allows(&there, &limit, "empty").await);
+    assert!(allows(&here, &limit, "short").await);
+    assert!(!check(&here, &limit, "short", 2).await.allowed);
+
+    // This transaction has SQLite's writer, or the locks of all rows.
+    let mut tx = store.begin().await.expect("a transaction");
+    let lock = Query::new("test", "UPDATE stanchion_limiter.buckets SET state = state");
+    lock.run_in(&mut tx, |_| Ok(())).await.expect("locked");
+    for server in [&here, &there] {
+        assert!(!allows(server, &limit, "empty").await);
+        assert_eq!(left(server, &limit, "short").await, 1);
+    }
+    assert!(!check(&here, &limit, "short", 2).await.allowed);
+    tx.commit().await.expect("unlocked");
+
+    let reset = Check::reset(&limit, "empty").expect("a check");
+    there.refund(reset).await.expect("a result");
+    assert!(allows(&here, &limit, "empty").await);
+    assert_eq!(left(&there, &limit, "empty").await, 1);
 }
 
 /// Lets a server take single tokens until none are left.
@@ -393,4 +424,54 @@ async fn a_stopped_postgres_is_unavailable_and_forgets_nothing() {
         left.is_ok_and(|left| left.remaining == 3)
     })
     .await;
+}
+
+#[tokio::test]
+async fn a_flood_delays_another_limit_by_one_transaction_on_sqlite() {
+    let file = SqliteFile::temporary();
+    assert_limits_take_turns(&store(&file.url()).await).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_flood_delays_another_limit_by_one_transaction_on_postgres() {
+    let database = Postgres::shared().await.empty_database().await;
+    assert_limits_take_turns(&store(database.url()).await).await;
+}
+
+/// Needs a runtime with one thread, so that no transaction begins before all calls wait.
+async fn assert_limits_take_turns(store: &Store) {
+    let buckets = Database::new(store, ROOM);
+    let visitors = daily("visitors", 9);
+    let addresses: Vec<_> = (0..1_000).map(|n| format!("address-{n}")).collect();
+    let visit = |address| Box::pin(try_check(&buckets, &visitors, address, 1));
+    let mut flood: Vec<_> = addresses.iter().map(String::as_str).map(visit).collect();
+    for visit in &mut flood {
+        assert!(poll_immediate(visit).await.is_none());
+    }
+    assert!(allows(&buckets, &daily("partners", 9), "checkout").await);
+    let mut waiting = Vec::new();
+    for mut visit in flood {
+        if poll_immediate(tokio::task::unconstrained(&mut visit))
+            .await
+            .is_none()
+        {
+            waiting.push(visit);
+        }
+    }
+    // 63 were in the same transaction. The next ones can end before this task runs again.
+    let answered = 1_000 - waiting.len();
+    assert!(answered < 500, "{answered} calls went first");
+
+    // The flood goes on too, and costs nothing after its callers have left.
+    waiting.truncate(100);
+    assert!(join_all(waiting).await.iter().all(Result::is_ok));
+    assert!(allows(&buckets, &visitors, "last").await);
+    let count = Query::new(
+        "test",
+        "SELECT count(*) AS buckets FROM stanchion_limiter.buckets",
+    );
+    let count = count.read(store, |row| row.get::<i64>("buckets")).await;
+    let expected = i64::try_from(answered + 102).expect("a small number");
+    assert_eq!(count.expect("counted"), [expected]);
 }

@@ -11,7 +11,9 @@ use stanchion_limiter::backend::{
     Backend, Memory, MemoryConfig, NearCache, NearCacheConfig, Shadow, Split, WithFallback,
 };
 use stanchion_limiter::conformance::{CASES, Sharing, Subject, examine};
-use stanchion_limiter::{Check, Decision, Fallback, Limit, LimiterError, Rate, ServerCount};
+use stanchion_limiter::{
+    Check, Decision, Fallback, Limit, LimiterError, Period, Quota, Rate, ServerCount,
+};
 
 use crate::calls::{allows, check, left, try_check};
 use crate::memory::advancing;
@@ -198,6 +200,20 @@ async fn a_limit_in_shadow_mode_never_denies_and_does_not_affect_other_limits() 
     remote.set_disconnected(true);
     assert!(allows(&shadow, &silent, "key").await);
     assert!(try_check(&shadow, &strict, "key", 1).await.is_err());
+}
+
+#[tokio::test]
+async fn an_empty_share_does_not_claim_that_a_quota_is_used_up() {
+    let (remote, clock, hand) = remote();
+    let backend = with_shares(&remote, 1, clock);
+    let quota = limit(9)
+        .with_quota(Quota::new(Period::Day, "UTC").ok())
+        .with_fallback(Fallback::Share { servers: None });
+    remote.set_disconnected(true);
+    let refused = try_check(&backend, &quota, "key", 1).await;
+    assert!(refused.is_err_and(|error| error.is_unavailable()));
+    hand.advance(Duration::from_secs(1));
+    assert!(allows(&backend, &quota, "key").await);
 }
 
 #[tokio::test]

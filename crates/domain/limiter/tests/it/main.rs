@@ -17,3 +17,4 @@ mod quotas;
 mod redis;
 mod registry;
 mod tower;
+mod usage;

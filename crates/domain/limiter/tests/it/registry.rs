@@ -290,11 +290,16 @@ async fn overrides_are_bounded_and_deleted_with_their_limit(database: TestDataba
     assert_eq!(bursts, [9, 1]);
     execute(
         &store,
-        "WITH RECURSIVE numbers (n) AS (VALUES (2) UNION ALL SELECT n + 1 FROM numbers WHERE n < 10000)
+        "WITH RECURSIVE numbers (n) AS (VALUES (4) UNION ALL SELECT n + 1 FROM numbers WHERE n < 10000)
         INSERT INTO stanchion_limiter_overrides SELECT 'mails', 'k' || n, 1, 1, 1, 0 FROM numbers",
-        "INSERT INTO stanchion_limiter.overrides SELECT 'mails', 'k' || n, 1, 1, 1, now() FROM generate_series(2, 10000) AS n",
+        "INSERT INTO stanchion_limiter.overrides SELECT 'mails', 'k' || n, 1, 1, 1, now() FROM generate_series(4, 10000) AS n",
     )
     .await;
+    here.reload().await.expect("loaded");
+    set("next to last").await.expect("stored");
+    // The first server does not hear of this one.
+    let last = there.set_override(&name, "last", Some(&larger), Vec::new());
+    last.await.expect("stored");
     assert_matches!(set("new").await, Err(RegistryError::TooManyOverrides));
     set("vip").await.expect("replaced");
     assert_matches!(

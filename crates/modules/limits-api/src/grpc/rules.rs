@@ -144,6 +144,21 @@ impl Rules {
         let key = bucket_key(domain, self.ipv6_prefix, chosen);
         Some((&matcher.limit, key, matcher.is_postpaid))
     }
+
+    /// Whether a rule for this limit can give a descriptor this bucket key.
+    pub(crate) fn can_produce(&self, limit: &LimitName, key: &str) -> bool {
+        let hash = key.strip_prefix(HASHED).map(blake3::Hash::from_hex);
+        let is_hash = hash.is_some_and(|hash| hash.is_ok());
+        self.domains.iter().any(|(domain, matchers)| {
+            let mut matchers = matchers.iter().filter(|matcher| matcher.limit == *limit);
+            matchers.any(|matcher| {
+                is_hash
+                    || matcher.entries_of(key).is_some_and(|entries| {
+                        bucket_key(domain, self.ipv6_prefix, entries.iter()) == key
+                    })
+            })
+        })
+    }
 }
 
 impl Matcher {
@@ -185,6 +200,33 @@ impl Matcher {
             .collect()
     }
 
+    /// Returns the entries that select the bucket, with the values of a bucket key wherever the
+    /// rule has none; `None` if the key has too few parts.
+    fn entries_of(&self, mut key: &str) -> Option<Vec<Entry>> {
+        let mut next_part = || {
+            let (length, rest) = key.split_once(':')?;
+            let (part, rest) = rest.split_at_checked(length.parse().ok()?)?;
+            key = rest;
+            Some(part.to_owned())
+        };
+        let _domain = next_part()?;
+        let mut entries = Vec::new();
+        for (entry, _) in self
+            .entries
+            .iter()
+            .zip(&self.chooses)
+            .filter(|(_, chooses)| **chooses)
+        {
+            let _entry_key = next_part()?;
+            let value = next_part()?;
+            entries.push(Entry {
+                key: entry.key.clone(),
+                value: entry.value.clone().unwrap_or(value),
+            });
+        }
+        Some(entries)
+    }
+
     fn is_for(&self, entries: &[Entry]) -> bool {
         let is_for = |(ours, theirs): (&RuleEntry, &Entry)| {
             ours.key == theirs.key
@@ -218,8 +260,11 @@ fn bucket_key<'a>(
     if key.len() <= MAX_KEY {
         return key;
     }
-    format!("blake3:{}", blake3::hash(key.as_bytes()).to_hex())
+    format!("{HASHED}{}", blake3::hash(key.as_bytes()).to_hex())
 }
+
+/// Start of a bucket key that was replaced by its hash.
+const HASHED: &str = "blake3:";
 
 /// Key of the entry in which Envoy sends the address of a client.
 const ADDRESS: &str = "remote_address";
@@ -330,6 +375,7 @@ mod tests {
         assert_eq!(key("2001:db8:1:2::1"), key("2001:db8:1:2:ffff::9"));
         assert_ne!(key("2001:db8:1:2::1"), key("2001:db8:1:3::1"));
         assert_eq!(key("::ffff:203.0.113.7"), key("203.0.113.7"));
+        assert_eq!(key("64:ff9b::203.0.113.7"), key("203.0.113.7"));
         assert_ne!(key("203.0.113.7"), key("203.0.113.8"));
     }
 
@@ -341,6 +387,30 @@ mod tests {
         let key = |address| rules.find("shop", &entries(&[(ADDRESS, address)]));
         assert_eq!(key("2001:db8:1:2::1"), key("2001:db8:1:ffff::1"));
         assert_ne!(key("2001:db8:1:2::1"), key("2001:db8:2:2::1"));
+    }
+
+    #[test]
+    fn only_the_bucket_keys_of_a_limits_rules_are_recognized() {
+        let rules = Rules::new(vec![rule(&[("path", "/a"), (ADDRESS, "*")], "l")]).unwrap();
+        let can_produce = |limit: &str, key: &str| rules.can_produce(&limit.parse().unwrap(), key);
+        let key = |address: &str| {
+            let entries = entries(&[("path", "/a"), (ADDRESS, address)]);
+            rules.find("shop", &entries).unwrap().1
+        };
+        for address in ["203.0.113.7", "2001:db8::1", "", &"x".repeat(300)] {
+            assert!(can_produce("l", &key(address)), "{address}");
+            assert!(!can_produce("other", &key(address)), "{address}");
+            assert!(!can_produce("l", &(key(address) + " ")), "{address}");
+        }
+        for (right, wrong) in [
+            ("shop", "shoe"),
+            ("/a", "/b"),
+            ("11:", "12:"),
+            ("203.0.113.7", "2001:db8::1"),
+        ] {
+            let key = key("203.0.113.7").replace(right, wrong);
+            assert!(!can_produce("l", &key), "{key}");
+        }
     }
 
     #[test]

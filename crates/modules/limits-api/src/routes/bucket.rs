@@ -4,23 +4,22 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{FromRequestParts, State};
-use axum::http::HeaderMap;
 use axum::http::request::Parts;
+use axum::http::{HeaderMap, Method};
 use serde::{Deserialize, Serialize};
-use stanchion_limiter::client::network;
 use stanchion_limiter::{Check, Limit, LimitName, MAX_KEY, MAX_NAME};
 use stanchion_web::auth::Caller;
 use stanchion_web::describe::IdempotencyKey;
 use stanchion_web::extract::{Query, QueryParameters, Strict};
-use stanchion_web::limits::Per;
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::openapi::path::{Parameter, ParameterBuilder, ParameterIn};
 use utoipa::openapi::{ObjectBuilder, Required, Type};
 use utoipa::{IntoParams, ToSchema};
 
-use super::check::{cost_id, seconds};
+use super::check::{cost_ids, seconds};
 use super::own_limit::OwnLimit;
 use super::put::MAX_TOKENS;
+use super::quota::for_plan;
 use super::representation::RateView;
 use crate::LimitsApi;
 use crate::problems::{KeyProblems, RefundProblems};
@@ -31,7 +30,7 @@ const _: () = assert!(MAX_KEY == 256, "update `max_length` of the bucket keys");
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 struct KeyQuery {
-    /// Key of the bucket
+    /// Key of the bucket. For a limit per `client` or `key`, one that no request can have gets 400.
     #[param(min_length = 1, max_length = 256)]
     key: String,
 }
@@ -41,6 +40,16 @@ impl QueryParameters for KeyQuery {
         (name == "key").then(invalid_key_detail)
     }
 }
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct PlanQuery {
+    /// Show a quota's bucket with the allowance of this plan
+    #[param(min_length = 1, max_length = 64)]
+    plan: Option<String>,
+}
+
+impl QueryParameters for PlanQuery {}
 
 fn invalid_key_detail() -> String {
     format!("`key` must have 1 to {MAX_KEY} bytes")
@@ -80,40 +89,38 @@ impl FromRequestParts<Arc<LimitsApi>> for LimitKey {
         if !(1..=MAX_KEY).contains(&key.len()) {
             return Err(Problem::new(ProblemKind::BAD_REQUEST).detail(invalid_key_detail()));
         }
-        let key = client_key(api, &name, &key).unwrap_or(key);
-        Ok(Self { name, key })
+        let converted = api.bucket_key(&name, &key);
+        let typed = Self { name, key };
+        let has_override = || {
+            typed
+                .limit(api, None)
+                .is_ok_and(|(_, is_override)| is_override)
+        };
+        match converted {
+            Ok(key) => Ok(Self { key, ..typed }),
+            // An override outlives a change of `per` or of the rules, and must stay manageable.
+            Err(_) if parts.method == Method::DELETE => Ok(typed),
+            Err(_) if parts.method == Method::PUT && has_override() => Ok(typed),
+            Err(problem) => Err(problem),
+        }
     }
-}
-
-/// Converts any form of a client's address to the key of its bucket, if the limit has a bucket for
-/// each client.
-fn client_key(api: &LimitsApi, name: &LimitName, key: &str) -> Option<String> {
-    let configured = api
-        .route_limits
-        .iter()
-        .find(|route_limit| route_limit.limit.name() == name);
-    let route_limit = configured
-        .cloned()
-        .or_else(|| api.stored_limits.get(name))?;
-    let Per::Client { ipv6_prefix } = route_limit.per else {
-        return None;
-    };
-    let address = key.strip_suffix(&format!("/{ipv6_prefix}")).unwrap_or(key);
-    Some(network(address.parse().ok()?, ipv6_prefix))
 }
 
 impl LimitKey {
     /// Returns the limit that applies to the key, and whether it is an override.
-    fn limit(&self, api: &LimitsApi) -> Result<(Arc<Limit>, bool), Problem> {
+    fn limit(&self, api: &LimitsApi, plan: Option<&str>) -> Result<(Arc<Limit>, bool), Problem> {
         let limiter = api.registry.limiter();
         let limit = limiter.limit(&self.name).ok_or(ProblemKind::NOT_FOUND)?;
+        let limit = for_plan(limit, plan).map_err(|why| {
+            Problem::new(ProblemKind::BAD_REQUEST).detail(format!("`plan` {why}"))
+        })?;
         let own = limiter.for_key(&limit, &self.key);
         let is_override = !Arc::ptr_eq(&own, &limit);
         Ok((own, is_override))
     }
 
-    async fn read(&self, api: &LimitsApi) -> Result<Json<BucketView>, Problem> {
-        let (limit, overridden) = self.limit(api)?;
+    async fn read(&self, api: &LimitsApi, plan: Option<&str>) -> Result<Json<BucketView>, Problem> {
+        let (limit, overridden) = self.limit(api, plan)?;
         let state = api.registry.limiter().read(&limit, &self.key).await?;
         Ok(Json(BucketView {
             rate: limit.rate().into(),
@@ -122,6 +129,9 @@ impl LimitKey {
             local: api.is_local(&limit),
             remaining: state.remaining,
             debt: state.debt,
+            used: limit
+                .quota()
+                .map(|_| state.burst.saturating_sub(state.remaining) + state.debt),
             retry_after_seconds: seconds(state.retry_after),
             reset_after_seconds: seconds(state.reset_after),
         }))
@@ -143,6 +153,10 @@ pub(crate) struct BucketView {
     remaining: u64,
     /// Number of tokens below zero, after postpaid costs.
     debt: u64,
+    /// Number of tokens that a quota's bucket key has used in this period, whatever its plan.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    used: Option<u64>,
     /// Seconds until the bucket has a token.
     retry_after_seconds: f64,
     /// Seconds until the bucket is full, or until a quota resets.
@@ -162,13 +176,14 @@ pub(crate) struct RefundInput {
 ///
 /// Reading a bucket takes no tokens. You can also read the bucket for a key that has never been
 /// used.
-#[utoipa::path(get, path = "/v1/limits/{name}/bucket", tag = "limits", params(LimitKey),
+#[utoipa::path(get, path = "/v1/limits/{name}/bucket", tag = "limits", params(LimitKey, PlanQuery),
     responses((status = 200, description = "The bucket", body = BucketView), KeyProblems))]
 pub(crate) async fn get_bucket(
     State(api): State<Arc<LimitsApi>>,
     target: LimitKey,
+    Query(query): Query<PlanQuery>,
 ) -> Result<Json<BucketView>, Problem> {
-    target.read(&api).await
+    target.read(&api, query.plan.as_deref()).await
 }
 
 /// Reset a bucket
@@ -182,13 +197,13 @@ pub(crate) async fn reset_bucket(
     caller: Caller,
     target: LimitKey,
 ) -> Result<Json<BucketView>, Problem> {
-    let (limit, _) = target.limit(&api)?;
+    let (limit, _) = target.limit(&api, None)?;
     for limit in limit.strict_companion().iter().chain([&*limit]) {
         let reset = Check::reset(limit, &target.key)?;
         api.registry.limiter().refund(reset).await?;
     }
     tracing::info!(limit = %target.name, by = caller.key(), "bucket reset");
-    target.read(&api).await
+    target.read(&api, None).await
 }
 
 /// Refund tokens to a bucket
@@ -196,12 +211,13 @@ pub(crate) async fn reset_bucket(
 /// The tokens pay the debt first, and then fill the bucket up to the burst. If a request is
 /// repeated with its `Idempotency-Key` within 15 minutes, it refunds nothing.
 #[utoipa::path(post, path = "/v1/limits/{name}/bucket/refund", tag = "limits", request_body = RefundInput,
-    params(LimitKey, IdempotencyKey),
+    params(LimitKey, PlanQuery, IdempotencyKey),
     responses((status = 200, description = "The bucket after the refund", body = BucketView), RefundProblems))]
 pub(crate) async fn refund_tokens(
     State(api): State<Arc<LimitsApi>>,
     caller: Caller,
     target: LimitKey,
+    Query(PlanQuery { plan }): Query<PlanQuery>,
     headers: HeaderMap,
     input: Strict<RefundInput>,
 ) -> Result<Json<BucketView>, Problem> {
@@ -211,10 +227,19 @@ pub(crate) async fn refund_tokens(
         return Err(Problem::invalid("/tokens", message));
     }
     let purpose = format!("refund {}", target.key);
-    let id = cost_id(&caller, &purpose, &headers, &input.bytes)?;
-    let (limit, _) = target.limit(&api)?;
-    let refund = Check::postpaid(&limit, &target.key, tokens)?.with_id(id.as_deref())?;
+    let ids = cost_ids(
+        &api,
+        &caller,
+        &purpose,
+        &tokens.to_string(),
+        &headers,
+        &input.bytes,
+    )?;
+    let (limit, _) = target.limit(&api, plan.as_deref())?;
+    let refund = Check::postpaid(&limit, &target.key, tokens)?
+        .with_id(ids.current.as_deref())?
+        .with_former_id(ids.former.as_deref())?;
     api.registry.limiter().refund(refund).await?;
     tracing::info!(limit = %target.name, tokens, by = caller.key(), "tokens refunded");
-    target.read(&api).await
+    target.read(&api, plan.as_deref()).await
 }

@@ -7,7 +7,9 @@ use axum::http::HeaderMap;
 use axum::response::{IntoResponse as _, Response};
 use serde::{Deserialize, Serialize};
 use stanchion_limiter::backend::MAX_CHECKS;
-use stanchion_limiter::{Decision, Limit, LimitName, MAX_KEY, OwnedCheck, Receipt};
+use stanchion_limiter::{
+    Decision, Limit, LimitName, MAX_KEY, OwnedCheck, RETRY_WINDOW, Receipt, Verdict,
+};
 use stanchion_web::auth::{Caller, Scope, forbidden};
 use stanchion_web::describe::IdempotencyKey;
 use stanchion_web::extract::{Query, QueryParameters, Strict};
@@ -16,6 +18,7 @@ use stanchion_web::limits::LimitHeaders;
 use stanchion_web::problem::{Problem, ProblemKind};
 use utoipa::{IntoParams, ToSchema};
 
+use super::quota::for_plan;
 use crate::LimitsApi;
 use crate::problems::CheckProblems;
 
@@ -35,6 +38,11 @@ pub(crate) struct CheckInput {
     #[serde(default)]
     #[schema(minimum = 0)]
     cost: Option<u64>,
+    /// One of a quota's `plans`, whose allowance applies instead of its `burst`. An override of the
+    /// bucket key still wins.
+    #[serde(default)]
+    #[schema(min_length = 1, max_length = 64)]
+    plan: Option<String>,
     /// Whether the cost has already been incurred. If so, the tokens are always taken, even if the
     /// bucket goes below zero, and the call is allowed if the bucket had a token before.
     #[serde(default)]
@@ -63,6 +71,11 @@ pub(crate) struct Check {
     #[serde(default)]
     #[schema(minimum = 0)]
     cost: Option<u64>,
+    /// One of a quota's `plans`, whose allowance applies instead of its `burst`. An override of the
+    /// bucket key still wins.
+    #[serde(default)]
+    #[schema(min_length = 1, max_length = 64)]
+    plan: Option<String>,
     /// Whether the cost has already been incurred. If so, the tokens are always taken, even if the
     /// bucket goes below zero, and the call is allowed if the bucket had a token before.
     #[serde(default)]
@@ -81,7 +94,8 @@ pub(crate) struct DecisionView {
     allowed: bool,
     /// Name of the limit.
     limit: String,
-    /// Number of whole tokens left.
+    /// Number of whole tokens left. It can be 0 for a limit that was not checked, because another
+    /// one had denied the call.
     remaining: u64,
     /// Seconds until the next attempt can succeed; 0 if this limit did not deny the call.
     #[schema(minimum = 0)]
@@ -92,6 +106,10 @@ pub(crate) struct DecisionView {
     /// Maximum number of tokens that could currently be granted beyond the limit. 0 if the limit is
     /// exact.
     bound: u64,
+    /// Present and `true` if the limit is a quota, which resets at once instead of refilling.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    is_quota: Option<bool>,
     /// Receipt for `POST /v1/limits/{name}/return`, if the check asked for one. It is missing if
     /// the check took no tokens from the database: after a denial, with a cost of 0, or during a
     /// fallback.
@@ -171,26 +189,24 @@ pub(crate) async fn check_limits(
     }
     let postpaid = owned_checks.iter_mut().filter(|check| check.is_postpaid);
     for (n, check) in postpaid.enumerate() {
-        check.id = cost_id(&caller, &format!("check {n}"), &headers, &input.bytes)?;
+        let cost = format!("{} {}", check.cost, check.key);
+        let ids = cost_ids(
+            &api,
+            &caller,
+            &format!("check {n}"),
+            &cost,
+            &headers,
+            &input.bytes,
+        )?;
+        check.id = ids.current;
+        check.former_id = ids.former;
     }
-    let receipts: Vec<_> = owned_checks.iter().map(|check| check.receipt).collect();
-    let verdict = api.registry.limiter().check_owned(owned_checks).await?;
-    let allowed = verdict.is_allowed();
-    if enforce && !allowed {
+    let (verdict, body) = decide(&api, owned_checks, is_single).await?;
+    if enforce && !verdict.is_allowed() {
         let mut refused = Problem::from_verdict(&verdict).into_response();
         LimitHeaders::new(&verdict).add(&mut refused);
         return Ok(refused);
     }
-    let decisions = verdict.decisions().iter().zip(receipts);
-    let mut decisions =
-        decisions.map(|((limit, decision), receipt)| view(limit, decision, receipt));
-    let body = match decisions.next() {
-        Some(one) if is_single => CheckResponse::One(one),
-        first => CheckResponse::Several {
-            allowed,
-            decisions: first.into_iter().chain(decisions).collect(),
-        },
-    };
     let mut response = Json(body).into_response();
     if enforce {
         LimitHeaders::new(&verdict).add(&mut response);
@@ -198,24 +214,75 @@ pub(crate) async fn check_limits(
     Ok(response)
 }
 
-/// Derives the id of a cost from the `Idempotency-Key`, the caller and the body. `target`
-/// distinguishes other costs with these.
-pub(super) fn cost_id(
+/// Takes the tokens of all checks or of none, and returns the body of the response too.
+pub(super) async fn decide(
+    api: &LimitsApi,
+    mut checks: Vec<OwnedCheck>,
+    is_single: bool,
+) -> Result<(Verdict, CheckResponse), Problem> {
+    let limiter = api.registry.limiter();
+    for check in checks.iter_mut().filter(|check| !check.is_postpaid) {
+        let limit = limiter.for_key(&check.limit, &check.key);
+        if limit.is_shadow() {
+            // A limit on trial refuses nothing.
+            check.cost = check.cost.min(limit.burst());
+        }
+        if let Err(error) = stanchion_limiter::Check::new(&limit, &check.key, check.cost) {
+            return Err(Problem::from(error).with("limit", limit.name().as_str()));
+        }
+    }
+    let receipts: Vec<_> = checks.iter().map(|check| check.receipt).collect();
+    let verdict = limiter.check_owned(checks).await?;
+    let decisions = verdict.decisions().iter().zip(receipts);
+    let mut decisions =
+        decisions.map(|((limit, decision), receipt)| view(limit, decision, receipt));
+    let body = match decisions.next() {
+        Some(one) if is_single => CheckResponse::One(one),
+        first => CheckResponse::Several {
+            allowed: verdict.is_allowed(),
+            decisions: first.into_iter().chain(decisions).collect(),
+        },
+    };
+    Ok((verdict, body))
+}
+
+/// The ids by which the limiter recognizes a retried cost.
+#[derive(Default)]
+pub(super) struct CostIds {
+    /// The same for all callers, because a client can get a new API key between two attempts. No
+    /// response is stored under it.
+    pub(super) current: Option<String>,
+    /// The id of release 0.4, which includes the caller. It is set only while a cost from before
+    /// this server's start can still be retried.
+    pub(super) former: Option<String>,
+}
+
+/// Derives the ids of a cost from the `Idempotency-Key`. `target` and `cost` distinguish other
+/// costs with that key. The rest of the body may change, as a plan does between two attempts.
+pub(super) fn cost_ids(
+    api: &LimitsApi,
     caller: &Caller,
     target: &str,
+    cost: &str,
     headers: &HeaderMap,
     body: &[u8],
-) -> Result<Option<String>, Problem> {
-    let key = idempotency::key(caller, "limits", Some(target), headers, body)?;
-    Ok(key.map(|key| {
-        let mut hasher = blake3::Hasher::new_keyed(&key.fingerprint);
-        hasher.update(format!("{} {}", key.key, key.caller).as_bytes());
-        hasher.finalize().to_hex()[..32].to_owned()
-    }))
+) -> Result<CostIds, Problem> {
+    let Some(key) = idempotency::key(caller, "limits", Some(target), headers, body)? else {
+        return Ok(CostIds::default());
+    };
+    let id = |hash: blake3::Hash| hash.to_hex()[..32].to_owned();
+    let current = format!("{} {target}\0{cost}", key.key);
+    let former = format!("{} {}", key.key, key.caller);
+    let has_just_started = api.host.clock.monotonic() < api.opened_at + RETRY_WINDOW;
+    Ok(CostIds {
+        current: Some(id(blake3::hash(current.as_bytes()))),
+        former: has_just_started
+            .then(|| id(blake3::keyed_hash(&key.fingerprint, former.as_bytes()))),
+    })
 }
 
 /// Converts the input. The flag is set for a single check.
-fn owned_checks(
+pub(super) fn owned_checks(
     api: &LimitsApi,
     caller: &Caller,
     input: CheckInput,
@@ -225,6 +292,7 @@ fn owned_checks(
             limit: Some(limit),
             key: Some(key),
             cost,
+            plan,
             postpaid,
             receipt,
             checks: None,
@@ -233,6 +301,7 @@ fn owned_checks(
                 limit,
                 key,
                 cost,
+                plan,
                 postpaid,
                 receipt,
             };
@@ -242,6 +311,7 @@ fn owned_checks(
             limit: None,
             key: None,
             cost: None,
+            plan: None,
             postpaid: false,
             receipt: false,
             checks: Some(checks),
@@ -281,6 +351,8 @@ fn owned_check(
     caller.require_limit(name.as_str())?;
     let limit = api.registry.limiter().limit(&name).ok_or_else(not_found)?;
     require_checkable(api, caller, &name)?;
+    let limit = for_plan(limit, check.plan.as_deref())
+        .map_err(|why| Problem::invalid(format!("{at}/plan"), why))?;
     if check.receipt && check.postpaid {
         return Err(Problem::invalid(
             format!("{at}/receipt"),
@@ -329,6 +401,7 @@ fn view(limit: &Limit, decision: &Decision, receipt: Option<Receipt>) -> Decisio
         retry_after_seconds: seconds(decision.retry_after),
         reset_after_seconds: seconds(decision.reset_after),
         bound: decision.bound,
+        is_quota: limit.quota().map(|_| true),
         receipt: receipt.map(|receipt| receipt.to_string()),
     }
 }

@@ -24,14 +24,14 @@ use crate::LimitsApi;
 pub(crate) async fn get_limit(
     State(api): State<Arc<LimitsApi>>,
     OwnLimit(name): OwnLimit,
-    Query(query): Query<DetailsQuery>,
+    _: Query<DetailsQuery>,
 ) -> Result<Response, Problem> {
     let mut fixed = api.registry.fixed().iter();
     let view = match fixed.find(|limit| *limit.name() == name) {
         Some(limit) => LimitView::fixed(&api, limit),
         None => {
             let stored = api.registry.get(&name).await?;
-            LimitView::stored(&api, &stored.ok_or(ProblemKind::NOT_FOUND)?, query.details)
+            LimitView::stored(&api, &stored.ok_or(ProblemKind::NOT_FOUND)?)
         }
     };
     Ok(view.respond(&api, StatusCode::OK))

@@ -32,7 +32,7 @@ pub(crate) struct LimitList {
 pub(crate) async fn list_limits(
     State(api): State<Arc<LimitsApi>>,
     caller: Caller,
-    Query(query): Query<DetailsQuery>,
+    _: Query<DetailsQuery>,
 ) -> Result<Json<LimitList>, Problem> {
     let is_own = |limit: &Limit| caller.limits.allows(limit.name().as_str());
     let fixed = api.registry.fixed().iter().filter(|limit| is_own(limit));
@@ -41,7 +41,7 @@ pub(crate) async fn list_limits(
     let stored = stored
         .iter()
         .filter(|stored| is_own(&stored.limit) && !api.registry.is_fixed(stored.limit.name()));
-    let stored = stored.map(|stored| LimitView::stored(&api, stored, query.details));
+    let stored = stored.map(|stored| LimitView::stored(&api, stored));
     let routes = api.stored_limits.routes().into_iter();
     Ok(Json(LimitList {
         items: fixed.chain(stored).collect(),

@@ -1,3 +1,4 @@
+use std::collections::BTreeMap;
 use std::num::NonZeroU16;
 use std::sync::Arc;
 
@@ -8,16 +9,16 @@ use serde::Deserialize;
 use serde_json::Value;
 use stanchion_kernel::json;
 use stanchion_limiter::{Fallback, Initial, InvalidLimit, Limit, LimitName, MAX_FILL, Quota, Rate};
+use stanchion_web::Callers;
 use stanchion_web::audit::{Action, Entry};
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::Strict;
 use stanchion_web::json::not_null;
 use stanchion_web::problem::{Problem, ProblemKind};
-use stanchion_web::{Callers, ResponseShape};
 use utoipa::ToSchema;
 
 use super::own_limit::OwnLimit;
-use super::quota::QuotaView;
+use super::quota::{QuotaView, with_plans};
 use super::representation::{FallbackView, InitialView, LimitView, RateView, precondition};
 use crate::problems::{LimitProblems, to_problem};
 use crate::{LimitsApi, Per, Placement};
@@ -29,7 +30,9 @@ const MAX_ROUTES: usize = 200;
 /// Fields that the server sets. They are ignored, so that a client can send a limit back.
 const READ_ONLY: &[&str] = &["name", "source", "local", "version", "updated_at"];
 /// Fields whose defaults and valid values differ between limits on routes and limits for checks.
-const DEPEND_ON_PER: &[&str] = &["callers", "routes", "fallback", "servers", "initial"];
+const DEPEND_ON_PER: &[&str] = &[
+    "callers", "routes", "shared", "fallback", "servers", "initial",
+];
 
 /// Settings of a rate limit. The defaults apply to a new limit. In an update, omitted fields keep
 /// their values.
@@ -46,6 +49,11 @@ pub(crate) struct LimitInput {
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false)]
     quota: Option<QuotaView>,
+    /// Tokens in each period for up to 100 plans of a quota. A check that names no plan gets
+    /// `burst`. This field replaces all plans, so `{}` removes them.
+    #[serde(default)]
+    #[schema(example = json!({}))]
+    plans: BTreeMap<String, u64>,
     /// How requests are assigned to buckets. With the default, `check`, your applications check the
     /// limit themselves. With any other value, the limit applies to this API's routes.
     #[serde(default)]
@@ -57,6 +65,11 @@ pub(crate) struct LimitInput {
     #[serde(default)]
     #[schema(max_items = 200, example = json!([]))]
     routes: Vec<String>,
+    /// Whether all servers use the same buckets; default true. With false, each server grants the
+    /// whole limit, and a request needs no call to the store. Only for limits on routes.
+    #[serde(default, deserialize_with = "not_null")]
+    #[schema(nullable = false)]
+    shared: Option<bool>,
     /// Decision if the buckets are unavailable; default `deny`. On routes, the default is `share`,
     /// and `deny` is not allowed.
     #[serde(default, deserialize_with = "not_null")]
@@ -85,11 +98,6 @@ pub(crate) struct LimitInput {
     initial: Option<InitialView>,
 }
 
-/// Describes a limit that a client sends back.
-pub(super) fn response_shape() -> ResponseShape {
-    ResponseShape::new::<LimitView, LimitInput>(&["name", "source"])
-}
-
 /// Create or update a rate limit
 ///
 /// The change applies to this server immediately and to all other servers within two seconds.
@@ -97,14 +105,14 @@ pub(super) fn response_shape() -> ResponseShape {
 /// its `ETag` matches.
 ///
 /// Omitted fields keep their values. Only if `per` changes from or to `check` do `callers`,
-/// `routes`, `fallback`, `servers` and `initial` return to their defaults.
+/// `routes`, `shared`, `fallback`, `servers` and `initial` return to their defaults.
 ///
 /// With `quota`, the limit allows `burst` tokens in each day or month instead of refilling at a
-/// rate. A new `burst` keeps what was used.
+/// rate. A new `burst` or new `plans` keep what was used.
 ///
 /// With `per`, the limit protects routes of this API. It then fails open, and never covers the
 /// routes that manage limits or those that an operator needs during an incident. An API key that is
-/// restricted to certain limits cannot change `per`, `callers` or `routes`.
+/// restricted to certain limits cannot change `per`, `callers`, `routes` or `shared`.
 #[utoipa::path(put, path = "/v1/limits/{name}", tag = "limits", request_body = LimitInput,
     params(
         ("name" = String, Path, description = "Name of the limit", pattern = "^[a-z0-9._-]{1,64}$"),
@@ -130,11 +138,10 @@ pub(crate) async fn put_limit(
     let precondition = precondition(&api, name.as_str(), &headers)?;
     let mut body = json::without(input.value, READ_ONLY);
     let mut input: LimitInput = json::from_value(&body)?;
-    let shows_quota = input.quota.is_some();
     let mut edit = api.registry.edit(&name).await.map_err(to_problem)?;
     let current = edit.current().await?;
     if let Some(current) = &current {
-        keep_omitted(&mut body, &LimitView::stored(&api, current, true));
+        keep_omitted(&mut body, &LimitView::stored(&api, current));
         input = json::from_value(&body)?;
     }
     let action = if current.is_some() {
@@ -148,7 +155,7 @@ pub(crate) async fn put_limit(
     if caller.limits.is_restricted()
         && placement.to_stored() != current.and_then(|current| current.placement)
     {
-        let detail = "an API key that is restricted to certain limits cannot change which requests to this API they cover";
+        let detail = "an API key that is restricted to certain limits cannot change which requests to this API they cover, or `shared`";
         return Err(Problem::new(ProblemKind::FORBIDDEN).detail(detail));
     }
     let limit = check(&name, &input, current_rate)?;
@@ -166,7 +173,7 @@ pub(crate) async fn put_limit(
     } else {
         StatusCode::OK
     };
-    Ok(LimitView::stored(&api, &stored, shows_quota).respond(&api, status))
+    Ok(LimitView::stored(&api, &stored).respond(&api, status))
 }
 
 /// Completes a request with the current values, except for those that its changes make meaningless.
@@ -254,15 +261,27 @@ fn placement(api: &LimitsApi, input: &LimitInput) -> Result<Placement, Problem> 
         per: input.per,
         callers: input.callers,
         routes: input.routes.clone(),
+        is_local: input.shared == Some(false),
     };
     let mut errors = Vec::new();
     let mut refuse = |field: &str, why: &str| errors.push((format!("/{field}"), why.to_owned()));
     for (field, why) in placement.conflicts() {
         refuse(field, why);
     }
+    if placement.is_local && input.per == Per::Check {
+        refuse("shared", "must be true, unless the limit applies to routes");
+    } else if placement.is_local && (input.durable == Some(true) || input.quota.is_some()) {
+        refuse("shared", "must be true for a durable limit or a quota");
+    }
     if input.per != Per::Check {
         if !api.section.enabled {
             refuse("per", "must be `check`, because `limiter.enabled` is false");
+        }
+        if !input.plans.is_empty() {
+            refuse(
+                "plans",
+                "must be empty, because only a check can name a plan",
+            );
         }
         if input.fallback == Some(FallbackView::Deny) {
             refuse(
@@ -309,7 +328,7 @@ fn check(
         }
         Some(quota) => sized_quota(name, quota.parse()?, input.rate, input.burst, current_rate)?,
     };
-    let limit = limit
+    let limit = with_plans(limit, &input.plans)?
         .in_parts(input.parts.unwrap_or(1))
         .map_err(|error| not_valid(error, input.burst))?;
     let (default_fallback, default_initial) = match input.per {

@@ -1,5 +1,6 @@
 //! JSON representation and versions of limits.
 
+use std::collections::BTreeMap;
 use std::num::NonZeroU16;
 use std::time::Duration;
 
@@ -86,6 +87,10 @@ pub(crate) enum Source {
 /// Rate limit.
 #[derive(Serialize, ToSchema)]
 #[schema(as = Limit)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "they are independent fields of the API"
+)]
 pub(crate) struct LimitView {
     /// Name of the limit.
     name: String,
@@ -95,11 +100,18 @@ pub(crate) struct LimitView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     quota: Option<QuotaView>,
+    /// Tokens in each period by plan, if the limit is a quota with plans.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    plans: Option<BTreeMap<String, u64>>,
     per: Per,
     callers: Callers,
     /// Routes that the limit applies to. Unless `per` is `check`, an empty list means all routes.
     routes: Vec<String>,
-    /// Whether each server has its own buckets, so that N servers admit N times as much.
+    /// Whether the limit is set to use the same buckets on all servers. `local` shows the result.
+    shared: bool,
+    /// Whether each server has its own buckets, so that N servers admit N times as much. That is so
+    /// if `shared` is false, or if `limiter.backend` is `memory` and the limit is not durable.
     local: bool,
     /// Whether the buckets are in the database, whichever store `limiter.backend` selects.
     durable: bool,
@@ -126,7 +138,7 @@ pub(crate) struct LimitView {
 impl LimitView {
     /// Converts a limit from the configuration file.
     pub(super) fn fixed(api: &LimitsApi, limit: &Limit) -> Self {
-        let mut entries = api.section.limits.iter();
+        let mut entries = api.configured.iter();
         let entry = entries.find(|entry| entry.name == limit.name().as_str());
         let placement = entry.map(LimitEntry::placement).unwrap_or_default();
         Self::new(api, limit, placement)
@@ -143,10 +155,12 @@ impl LimitView {
             name: limit.name().to_string(),
             rate: limit.rate().into(),
             burst: limit.burst(),
-            quota: None,
+            quota: limit.quota().map(QuotaView::from),
+            plans: limit.plans().map(|plans| plans.allowances().clone()),
             per: placement.per,
             callers: placement.callers,
             routes: placement.routes,
+            shared: !placement.is_local,
             local: api.is_local(in_use.as_deref().unwrap_or(limit)),
             durable: limit.is_durable(),
             fallback,
@@ -164,16 +178,11 @@ impl LimitView {
         }
     }
 
-    /// Converts a stored limit. Its quota is shown only on request.
-    pub(super) fn stored(api: &LimitsApi, stored: &Stored, with_quota: bool) -> Self {
+    /// Converts a stored limit.
+    pub(super) fn stored(api: &LimitsApi, stored: &Stored) -> Self {
         let json = stored.placement.as_deref();
         let placement = json.map(|json| Placement::from_stored(stored.limit.name(), json));
         Self {
-            quota: stored
-                .limit
-                .quota()
-                .filter(|_| with_quota)
-                .map(QuotaView::from),
             source: Source::Api,
             version: Some(stored.version),
             updated_at: Some(stored.updated_at),

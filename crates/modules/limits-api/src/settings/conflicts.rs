@@ -1,4 +1,5 @@
 use stanchion_kernel::settings::{Conflict, first};
+use stanchion_limiter::backend::MAX_CHECKS;
 
 use super::{BackendWord, LimiterSection};
 
@@ -10,14 +11,25 @@ impl LimiterSection {
             first([(orphans, ("limiter.envoy_rules", "needs `envoy_listen`"))])
         };
         let memory = || {
-            let is_shared = self.limits.iter().any(|limit| limit.shared == Some(true));
+            let mut limits = self.limits.iter().flatten();
+            let is_shared = limits.any(|limit| limit.shared == Some(true));
             let is_memory = self.backend == BackendWord::Memory;
             let why = "cannot be `memory`, because a limit has `shared = true`";
             first([(is_shared && is_memory, ("limiter.backend", why))])
         };
         let found = self.of_redis().or_else(|| self.of_peers());
         let found = found.or_else(envoy).or_else(memory);
-        found.map(|(key, why)| (key, why.to_owned()))
+        let found = found.map(|(key, why)| (key, why.to_owned()));
+        found.or_else(|| self.too_many_limits())
+    }
+
+    fn too_many_limits(&self) -> Option<(&'static str, String)> {
+        let limits = self.active_limits();
+        let in_front = limits.iter().filter(|entry| entry.is_in_front());
+        let why = format!(
+            "is too long: at most {MAX_CHECKS} limits can apply to routes, including the built-in `anonymous` unless you disable or replace it"
+        );
+        (in_front.count() > MAX_CHECKS).then_some(("limiter.limits", why))
     }
 
     fn of_redis(&self) -> Option<Conflict> {

@@ -11,9 +11,6 @@ use utoipa::ToSchema;
 use super::BackendWord;
 use crate::Placement;
 
-/// Longest wait for a token after a restart that a limit in memory may cause by default.
-const LONGEST_LOCAL_WAIT: Duration = Duration::from_secs(10);
-
 /// A limit: an entry of `[[limiter.limits]]`.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 #[serde(deny_unknown_fields)]
@@ -39,8 +36,7 @@ pub struct LimitEntry {
     /// Number of servers for the fallback `share`; `None` means the number of registered servers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub servers: Option<NonZeroU16>,
-    /// Whether all servers share the buckets. `None` means yes, except for fast limits on routes
-    /// with buckets in the database, because each request would cost a write there.
+    /// Whether all servers share the buckets. `None` means yes, unless the backend is `memory`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shared: Option<bool>,
     /// Whether the buckets are in the database, whichever store `limiter.backend` selects.
@@ -104,9 +100,10 @@ pub enum InitialWord {
 }
 
 impl LimitEntry {
-    /// The default limit for callers without a credential. It allows normal browsing but not a
-    /// flood of requests.
-    pub(super) fn anonymous() -> Self {
+    /// Returns the built-in limit for callers without a credential. It allows normal browsing but
+    /// not a flood of requests. It stays out of the database, where each visitor's request would
+    /// cost a write.
+    pub fn built_in(backend: BackendWord) -> Self {
         Self {
             name: "anonymous".to_owned(),
             rate: RateText(Rate::per_second(100)),
@@ -116,7 +113,7 @@ impl LimitEntry {
             routes: Vec::new(),
             fallback: None,
             servers: None,
-            shared: None,
+            shared: (backend == BackendWord::Database).then_some(false),
             durable: false,
             parts: NonZeroU16::MIN,
             initial: None,
@@ -130,25 +127,23 @@ impl LimitEntry {
         self.enabled && self.per != Per::Check
     }
 
+    /// Whether the limit restrains each anonymous client on all routes.
+    pub(super) fn limits_every_visitor(&self) -> bool {
+        self.enabled
+            && !self.shadow
+            && self.per == Per::Client
+            && self.callers != Callers::Authenticated
+            && self.routes.is_empty()
+    }
+
     /// Returns the requests that the limit covers.
     pub fn placement(&self) -> Placement {
         Placement {
             per: self.per,
             callers: self.callers,
             routes: self.routes.clone(),
+            is_local: self.shared == Some(false),
         }
-    }
-
-    /// Whether servers share the buckets of a limit on routes by default. The database takes only
-    /// those of slow limits, and only if they must `outlast_restarts`, because each request costs a
-    /// write there.
-    pub(crate) fn is_shared_on_routes(
-        limit: &Limit,
-        backend: BackendWord,
-        outlast_restarts: bool,
-    ) -> bool {
-        let is_slow = limit.shape().time_for(1, 0) > LONGEST_LOCAL_WAIT;
-        backend != BackendWord::Database || (is_slow && outlast_restarts)
     }
 
     /// Whether the limit applies to anonymous reads, which unknown buckets must not turn into
@@ -161,8 +156,8 @@ impl LimitEntry {
             && (self.routes.is_empty() || self.routes.iter().any(is_read))
     }
 
-    /// Converts the entry to a [`Limit`] for a backend.
-    pub fn limit(&self, backend: BackendWord) -> Result<Limit, InvalidLimit> {
+    /// Converts the entry to a [`Limit`].
+    pub fn limit(&self) -> Result<Limit, InvalidLimit> {
         let limit = Limit::new(&self.name, self.rate.0, self.burst)?;
         let limit = limit.in_parts(self.parts.get())?;
         let fallback = match self.fallback {
@@ -179,10 +174,7 @@ impl LimitEntry {
             Some(InitialWord::Full) => Initial::Full,
             Some(InitialWord::Empty) => Initial::Empty,
         });
-        let outlast_restarts = self.initial != Some(InitialWord::Full);
-        let is_shared =
-            self.per == Per::Check || Self::is_shared_on_routes(&limit, backend, outlast_restarts);
-        let is_shared = self.shared.unwrap_or(is_shared);
+        let is_shared = self.shared.unwrap_or(true);
         let limit = limit.with_fallback(fallback).in_shadow(self.shadow);
         Ok(limit.kept_locally(!is_shared).kept_durably(self.durable))
     }

@@ -1,15 +1,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use stanchion_kernel::Timestamp;
-use stanchion_store::postgres::{PgTransaction, Pipeline, query, query_as, query_scalar};
+use stanchion_store::postgres::{Executor, Pipeline, query, query_as, query_scalar};
 use stanchion_store::{Postgres, StoreError};
 
 use super::{
-    Counts, PRUNE_STEP, Performed, keys, perform_all, prunable_at_us, read, used_until_us,
+    Counts, Loaded, PRUNE_STEP, Performed, keys, perform_all, prunable_at_us, read, used_until_us,
 };
 use crate::operation::{DurableBuckets, OVERFLOW, Operation, namespace};
 
 pub(super) const LOAD: &str = include_str!("postgres/load.sql");
+pub(super) const READ: &str = include_str!("postgres/read.sql");
 pub(super) const UPDATE: &str = include_str!("postgres/update.sql");
 pub(super) const INSERT: &str = include_str!("postgres/insert.sql");
 pub(super) const LOCKED: &str = include_str!("postgres/locked.sql");
@@ -31,7 +32,7 @@ pub(super) async fn perform(
 ) -> Result<Performed, StoreError> {
     let run = async {
         let mut transaction = postgres.begin_with_reads().await?;
-        let (buckets, now_us) = match load(&mut transaction, operations).await {
+        let (rows, now_us) = match load(LOAD, &mut transaction, keys(operations)).await {
             Ok(loaded) => loaded,
             Err(error) => {
                 // The server reports an error before it releases the locks. Without this wait, free
@@ -40,7 +41,7 @@ pub(super) async fn perform(
                 return Err(error);
             }
         };
-        let mut buckets = buckets.with_room(room);
+        let mut buckets = DurableBuckets::new(rows).with_room(room);
         let replies = perform_all(&mut buckets, now_us, operations);
         if buckets.changed().next().is_none() {
             return Ok((replies, BTreeSet::new()));
@@ -53,16 +54,23 @@ pub(super) async fn perform(
     postgres.timed("limit_buckets", run).await
 }
 
-/// Locks and reads the operations' buckets. Also returns the database's time in microseconds.
+/// Reads rows without locking them.
+pub(super) async fn peek(
+    postgres: &Postgres,
+    keys: BTreeSet<String>,
+) -> Result<Loaded, StoreError> {
+    let run = load(READ, postgres.pool(), keys);
+    postgres.timed("limit_buckets_read", run).await
+}
+
+/// Reads rows with [`LOAD`] or [`READ`].
 async fn load(
-    transaction: &mut PgTransaction,
-    operations: &[Operation],
-) -> Result<(DurableBuckets, u64), StoreError> {
-    let wanted: Vec<_> = keys(operations)
-        .into_iter()
-        .map(String::into_bytes)
-        .collect();
-    let rows = query(LOAD).bind(wanted).fetch_all(transaction).await?;
+    sql: &'static str,
+    connection: impl Executor,
+    keys: BTreeSet<String>,
+) -> Result<Loaded, StoreError> {
+    let wanted: Vec<_> = keys.into_iter().map(String::into_bytes).collect();
+    let rows = query(sql).bind(wanted).fetch_all(connection).await?;
     let mut loaded = BTreeMap::new();
     let mut now = Timestamp::default();
     for row in &rows {
@@ -73,7 +81,7 @@ async fn load(
         }
     }
     let now_us = u64::try_from(now.as_micros()).unwrap_or_default();
-    Ok((DurableBuckets::new(loaded), now_us))
+    Ok((loaded, now_us))
 }
 
 /// Returns the statements that store the changes. They fail if another server has created a row

@@ -1,4 +1,4 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rusqlite::{Connection, OptionalExtension as _};
@@ -6,7 +6,7 @@ use stanchion_kernel::Clock;
 use stanchion_store::{Sqlite, StoreError};
 
 use super::{
-    Counts, PRUNE_STEP, Performed, keys, perform_all, prunable_at_us, read, used_until_us,
+    Counts, Loaded, PRUNE_STEP, Performed, keys, perform_all, prunable_at_us, read, used_until_us,
 };
 use crate::operation::{DurableBuckets, Operation};
 
@@ -27,15 +27,7 @@ pub(super) async fn perform(
 ) -> Result<Performed, StoreError> {
     let clock = clock.clone();
     let perform = move |connection: &Connection| -> Result<Performed, StoreError> {
-        let mut load = connection.prepare_cached(LOAD)?;
-        let mut loaded = BTreeMap::new();
-        for key in keys(&*operations) {
-            let state = load.query_row([key.as_bytes()], |row| row.get::<_, Vec<u8>>(0));
-            if let Some(state) = state.optional()? {
-                loaded.insert(key, read(&state)?);
-            }
-        }
-        let now_us = u64::try_from(clock.now().as_micros()).unwrap_or_default();
+        let (loaded, now_us) = load(connection, &clock, keys(&*operations))?;
         let mut buckets = DurableBuckets::new(loaded).with_room(room);
         let replies = perform_all(&mut buckets, now_us, &operations);
         let mut save = connection.prepare_cached(SAVE)?;
@@ -47,6 +39,34 @@ pub(super) async fn perform(
         Ok((replies, buckets.created().clone()))
     };
     sqlite.write_unhinted("limit_buckets", perform).await
+}
+
+/// Reads rows without the writer.
+pub(super) async fn peek(
+    sqlite: &Sqlite,
+    clock: &Clock,
+    keys: BTreeSet<String>,
+) -> Result<Loaded, StoreError> {
+    let clock = clock.clone();
+    let peek = move |connection: &Connection| load(connection, &clock, keys);
+    sqlite.read("limit_buckets_read", peek).await
+}
+
+fn load(
+    connection: &Connection,
+    clock: &Clock,
+    keys: BTreeSet<String>,
+) -> Result<Loaded, StoreError> {
+    let mut load = connection.prepare_cached(LOAD)?;
+    let mut loaded = BTreeMap::new();
+    for key in keys {
+        let state = load.query_row([key.as_bytes()], |row| row.get::<_, Vec<u8>>(0));
+        if let Some(state) = state.optional()? {
+            loaded.insert(key, read(&state)?);
+        }
+    }
+    let now_us = u64::try_from(clock.now().as_micros()).unwrap_or_default();
+    Ok((loaded, now_us))
 }
 
 pub(super) async fn prune(sqlite: &Sqlite, clock: &Clock) -> Result<u64, StoreError> {

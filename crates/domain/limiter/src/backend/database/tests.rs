@@ -2,11 +2,13 @@
 
 use stanchion_store::Backend;
 use stanchion_store::postgres::{query, query_scalar};
+use stanchion_store::query::{for_postgres, for_sqlite};
 use stanchion_testkit::SqliteFile;
 use stanchion_testkit::{Plan, Postgres as Server};
 
 use super::{postgres, sqlite};
 use crate::registry::tests::migrated;
+use crate::registry::usage::SCAN;
 
 const FILL_SQLITE: &str = "
 WITH RECURSIVE numbers (n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM numbers WHERE n < 20000)
@@ -26,6 +28,7 @@ async fn every_statement_about_buckets_is_served_by_an_index_on_sqlite() {
     file.execute(FILL_SQLITE);
     for (sql, index) in [
         (sqlite::LOAD, "PRIMARY KEY"),
+        (for_sqlite(SCAN), "PRIMARY KEY"),
         (sqlite::PRUNE, "stanchion_limiter_buckets_full_at"),
     ] {
         let plan = file.plan(sql);
@@ -42,6 +45,8 @@ async fn every_statement_about_buckets_is_served_by_an_index_on_postgres() {
     database.psql("VACUUM ANALYZE").await;
     for (sql, index) in [
         (postgres::LOAD, "buckets_pkey"),
+        (postgres::READ, "buckets_pkey"),
+        (for_postgres(SCAN), "buckets_pkey"),
         (postgres::UPDATE, "buckets_pkey"),
         (postgres::INSERT, "buckets_pkey"),
         (postgres::PRUNE, "buckets_full_at"),

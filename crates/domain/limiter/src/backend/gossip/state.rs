@@ -266,6 +266,7 @@ impl State {
             remaining: level.tokens,
             debt: level.owed,
             has_receipt: false,
+            is_shadow_denial: false,
             retry_after: level.until_held,
             reset_after: level.until_full,
             bound: self

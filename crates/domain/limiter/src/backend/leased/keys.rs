@@ -86,6 +86,7 @@ impl LeasedKey {
             reset_after: limit.shape().time_for(limit.burst(), remaining),
             bound: self.bound.load(Ordering::Relaxed),
             has_receipt: false,
+            is_shadow_denial: false,
         }
     }
 }

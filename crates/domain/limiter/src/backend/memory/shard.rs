@@ -150,7 +150,10 @@ impl Shard {
         };
         let markers = check.limit().markers();
         let marker = Check::new(&markers, id, 1)?;
-        if !self.peek(&marker, now_us).holds {
+        let former = check.former_id().map(|id| Check::new(&markers, id, 1));
+        let former = former.transpose()?;
+        let mut known = former.iter().chain([&marker]);
+        if known.any(|marker| !self.peek(marker, now_us).holds) {
             return Check::postpaid(check.limit(), check.key(), 0);
         }
         if self.known(&marker, now_us).is_none() && !self.make_room(&marker, now_us) {

@@ -90,6 +90,11 @@ impl Arguments {
     }
 
     fn operation(&mut self, operation: &Operation) {
+        for marker in operation.buckets().flat_map(|bucket| &bucket.former_marker) {
+            self.keys.push(marker.clone());
+            self.word("unless");
+            self.count(self.keys.len());
+        }
         for marker in operation.buckets().flat_map(|bucket| &bucket.marker) {
             self.keys.push(marker.clone());
             self.word("once");

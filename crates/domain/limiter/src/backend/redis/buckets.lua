@@ -8,6 +8,7 @@
 --   refund bucket cost                               returns a cost; 2^53 or more resets the bucket
 --   once marker milliseconds (charge or refund)      counts the cost as 0 while the marker, an
 --                                                    index in KEYS, exists
+--   unless marker (once)                             does so for a second marker, and never sets it
 --   lend bucket id tokens microseconds n (settled)*n settles leases, and grants one
 --   settle bucket n (settled)*n                      settles leases
 -- A bucket is its index in KEYS and its shape: units per token, units per microsecond, and tokens
@@ -424,10 +425,15 @@ function calls.refund(is_retry)
     return {}
 end
 
-function calls.once()
+function calls.once(is_known)
     local marker = KEYS[number() + 2]
     local is_retry = not redis.call('SET', marker, '', 'NX', 'PX', word())
-    return calls[word()](is_retry)
+    return calls[word()](is_retry or is_known)
+end
+
+function calls.unless()
+    local is_known = redis.call('EXISTS', KEYS[number() + 2]) == 1
+    return calls[word()](is_known)
 end
 
 function calls.settle()

@@ -70,6 +70,7 @@ pub(super) async fn take_tokens(
                 ..Origin::default()
             },
             marker: None,
+            former_marker: None,
             quota: None,
             receipt: None,
         };

@@ -118,6 +118,23 @@ async fn the_lifetime_of_a_lease_starts_with_the_first_request() {
 }
 
 #[tokio::test]
+async fn a_quiet_key_gets_a_lease_only_if_the_limit_can_spare_it() {
+    for (burst, pause_ms, is_leased) in [(2000, 300, true), (1999, 300, false), (2000, 900, false)]
+    {
+        let world = World::new();
+        let limit = slow(burst);
+        let server = world.server(1);
+        for _ in 0..8 {
+            assert!(check(&server, &limit, "k", 1).await.allowed);
+            world.hand.advance(Duration::from_millis(pause_ms));
+        }
+        assert_eq!(world.store.granted() > 0, is_leased, "{burst}, {pause_ms}");
+        server.give_back_all().await.unwrap();
+        assert_eq!(world.store.left(&limit, "k").await, burst - 8);
+    }
+}
+
+#[tokio::test]
 async fn an_exhausted_key_causes_few_calls() {
     let world = World::new();
     let limit = slow(1000);

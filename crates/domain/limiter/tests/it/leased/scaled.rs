@@ -53,13 +53,21 @@ impl Backend for Scaled {
     async fn charge(&self, check: Check<'_>) -> Result<Decision, LimiterError> {
         let limit = self.limit(check.limit());
         let scaled = Check::postpaid(&limit, check.key(), check.cost().saturating_mul(self.by))?;
-        let scaled = scaled.with_id(check.id())?;
+        let scaled = scaled
+            .with_id(check.id())
+            .and_then(|scaled| scaled.with_former_id(check.former_id()))?;
         Ok(self.decision(self.inner.charge(scaled).await?))
     }
 
     async fn refund(&self, check: Check<'_>) -> Result<(), LimiterError> {
         let limit = self.limit(check.limit());
         let scaled = Check::postpaid(&limit, check.key(), check.cost().saturating_mul(self.by))?;
-        self.inner.refund(scaled.with_id(check.id())?).await
+        self.inner
+            .refund(
+                scaled
+                    .with_id(check.id())
+                    .and_then(|scaled| scaled.with_former_id(check.former_id()))?,
+            )
+            .await
     }
 }
