@@ -135,7 +135,7 @@ impl Types {
         Self(TYPES.iter().map(|(name, ..)| *name).chain([GAP]).collect())
     }
 
-    /// Reads stored names, and ignores those that only a later release knows.
+    /// Reads stored names. A damaged one selects no events.
     pub(crate) fn known(names: &[String]) -> Self {
         let mut types = Self::all();
         types
@@ -231,14 +231,12 @@ pub(crate) struct Encoder {
 }
 
 impl Encoder {
-    /// Creates the event of an entry. Its id contains the incarnation, because the numbers of
-    /// entries can repeat after a restore. `product_id` is the product of an entry that names a
-    /// SKU.
+    /// Creates the event of an entry. `product_id` is the product of an entry that names a SKU.
     pub(crate) async fn of_entry(
         &self,
         store: &Store,
         r#type: &str,
-        incarnation: u64,
+        id: String,
         entry: &Entry,
         product_id: Option<Uuid>,
     ) -> Result<Event, StoreError> {
@@ -268,7 +266,6 @@ impl Encoder {
                 data["url"] = format!("{console}/#/incidents/{}", change.key).into();
             }
         }
-        let id = format!("{incarnation:016x}-{}", entry.seq);
         Ok(self.event(id, r#type, &change.key, entry.at, &data))
     }
 

@@ -22,6 +22,7 @@ use tokio_util::sync::CancellationToken;
 use crate::cloud_event::{Encoder, Types};
 use crate::handlers::EVENTS_QUEUE;
 use crate::registry::{Registry, Rules};
+use crate::restore::record_first_location;
 use crate::settings::{DEFAULT_WINDOW, endpoint};
 use crate::source::Source;
 use crate::webhook::Spec;
@@ -265,6 +266,7 @@ impl Events {
         jobs_api: &Arc<JobsApi>,
         plan: Plan,
     ) -> Result<Self, StoreError> {
+        record_first_location(&host.store).await?;
         let services = Services {
             host: host.clone(),
             jobs_api: Arc::clone(jobs_api),

@@ -20,9 +20,9 @@ pub(crate) use events::Services;
 pub use events::{Events, Plan, PlanConfig};
 pub use handlers::job_kinds;
 pub use problems::EventProblem;
-pub use restore::{ALL_SWITCHES, pause_restored};
+pub use restore::{ALL_SWITCHES, pause_if_copied, pause_restored};
 pub use settings::{
     Destination, EventFormat, EventsSection, Format, SettingsError, SourceSection, WebhookSection,
 };
 pub use status::{Attempt, ConnectionState, FailedEvent, LastError, SourceStatus, WebhookStatus};
-pub use webhook::{MIGRATIONS, is_stored, resume};
+pub use webhook::{MIGRATIONS, backed_up_positions, is_stored, restore_cursors, resume};

@@ -2,8 +2,10 @@
 
 mod definition;
 mod delivery;
+mod event_id;
 mod failed;
 mod log;
+mod restored;
 mod row;
 mod scout;
 mod send;
@@ -37,6 +39,8 @@ use crate::problems::conflict;
 use crate::{Attempt, ConnectionState, LastError, Services, WebhookStatus};
 pub(crate) use definition::{Definition, Secrets};
 use delivery::Delivery;
+pub(crate) use restored::restore_dumped_cursors;
+pub use restored::{backed_up_positions, restore_cursors};
 pub(crate) use row::Record;
 use row::{Cursor, Row, State};
 pub use row::{is_stored, resume};
@@ -44,7 +48,7 @@ pub use row::{is_stored, resume};
 /// Tables of this crate.
 pub const MIGRATIONS: Migrations = migrations! {
     component: "events",
-    steps: ["0001_init"],
+    steps: ["0001_init", "0002_event_ids", "0003_location"],
 };
 
 /// Duration of the lease, and so the longest pause after its holder has crashed.
@@ -246,17 +250,15 @@ impl Webhook {
         }
         let mut state = self.row.read().await?.ok_or(ProblemKind::NOT_FOUND)?;
         let position = store.position_before(since).await?;
-        match store
-            .changes(&state.cursor.position, COUNTED_CHANGES)
-            .await?
-        {
-            Some(waiting) if waiting.entries.iter().any(|entry| entry.at < since) => {}
-            Some(_) => state.cursor.position = position,
+        let cursor = &mut state.cursor;
+        let mut waiting = store.changes(&cursor.position, COUNTED_CHANGES).await?;
+        if waiting.is_none() {
             // The subscriber must still learn that it has missed changes.
-            None => {
-                let gap = Some(now);
-                state.cursor = Cursor { position, gap };
-            }
+            *cursor = cursor.skip_gap(store).await?;
+            waiting = store.changes(&cursor.position, COUNTED_CHANGES).await?;
+        }
+        if !waiting.is_some_and(|page| page.entries.iter().any(|entry| entry.at < since)) {
+            cursor.position = position;
         }
         let entry = Entry::new(by, Action::WebhookReplayed)
             .named_target(&self.row.name)
@@ -303,7 +305,12 @@ impl Webhook {
             state.connection = ConnectionState::Failing;
             state.last_error = Some(LastError { time: now, message });
         }
-        let backlog = self.backlog(&services.host.store, state.cursor).await?;
+        let store = &services.host.store;
+        let backlog = self.backlog(store, state.cursor.clone()).await?;
+        let events = match backlog {
+            Some((events, _)) => events,
+            None => self.backlog_after_gap(store, &state.cursor).await?,
+        };
         let wait = self.wait().filter(|_| !self.is_gone());
         Ok(Some(WebhookStatus {
             name: spec.name.to_string(),
@@ -319,12 +326,19 @@ impl Webhook {
             gone: self.is_gone(),
             retry_at: wait.map(|wait| now.saturating_add(wait)),
             connection: state.connection,
-            backlog: backlog.map_or(1, |(events, _)| events),
+            backlog: events,
             lag_seconds: backlog
                 .map(|(_, oldest)| oldest.map_or(0.0, |at| now.since(at).as_secs_f64())),
             failed_events: self.count_failed().await?,
             last_error: state.last_error,
         }))
+    }
+
+    /// Counts `feed.gap` and the events that will follow it. The cursor moves past missing changes
+    /// only once the webhook sends again, and after a restore it is paused.
+    async fn backlog_after_gap(&self, store: &Store, lost: &Cursor) -> Result<u64, StoreError> {
+        let backlog = self.backlog(store, lost.skip_gap(store).await?).await?;
+        Ok(backlog.map_or(1, |(events, _)| events))
     }
 
     /// Returns the number of events after a cursor, and the time of the oldest one; `None` if

@@ -46,7 +46,7 @@ use memory::MemoryBudget;
 pub use lists::{ImageLists, NewList, is_same_file, source_of};
 pub use render::{QUEUE, RenderArgs, RenderImage};
 pub use rendered::{Rendered, TrustedImage};
-pub use restore::restore_images;
+pub use restore::{delete_images, restore_images};
 pub use settings::ImageSettings;
 pub use upload::Upload;
 
@@ -154,7 +154,13 @@ impl Images {
         if !key.is_public() {
             return Err(ObjectsError::NotFound.into());
         }
-        Ok(self.objects.get(&object_key(key)?, range).await?)
+        Ok(self.objects.get_checked(&object_key(key)?, range).await?)
+    }
+
+    /// Registers a file that is about to be written, unless this is the wrong object store.
+    async fn stage(&self, key: &ObjectKey) -> Result<(), ShopError> {
+        self.objects.record_identity().await?;
+        Ok(self.objects.stage(key).await?)
     }
 
     /// Saves the changed images of a product, releases the files of the removed ones, and commits.

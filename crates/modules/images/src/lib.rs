@@ -8,5 +8,6 @@ mod tasks;
 
 pub use images::{
     ImageLists, ImageSettings, Images, NewList, QUEUE, RenderArgs, RenderImage, Rendered,
-    TrustedImage, Upload, is_same_file, job_kinds, restore_images, sandbox, source_of,
+    TrustedImage, Upload, delete_images, is_same_file, job_kinds, restore_images, sandbox,
+    source_of,
 };

@@ -5,8 +5,7 @@ use async_trait::async_trait;
 use stanchion_jobs::{Handlers, QueueName};
 use stanchion_jobs_api::image_import::IMPORT_QUEUE;
 use stanchion_jobs_api::{JobsApi, Work};
-use stanchion_shop::{Shop, ShopError};
-use stanchion_store::objects::ObjectsError;
+use stanchion_shop::Shop;
 use stanchion_storefront::CatalogCache;
 use stanchion_web::{Host, Module, Route};
 
@@ -20,9 +19,9 @@ impl Images {
     ///
     /// # Errors
     /// If `[media]` cannot be used.
-    pub fn open(shop: &Shop, cache: &CatalogCache, jobs: &JobsApi) -> anyhow::Result<Self> {
+    pub async fn open(shop: &Shop, cache: &CatalogCache, jobs: &JobsApi) -> anyhow::Result<Self> {
         let media = &shop.settings().media;
-        let objects = media.objects(&shop.host().store)?;
+        let objects = media.objects(&shop.host().store).await?;
         media.create_directory()?;
         media.check_directory()?;
         let mut settings = ImageSettings::new(media, jobs.settings().memory_mb << 20)?;
@@ -44,18 +43,11 @@ impl Images {
     }
 
     /// Starts the background tasks of every process that uses the object store: servers and
-    /// separate workers.
-    ///
-    /// # Errors
-    /// If `media.store` is not the store of the other servers. An unavailable store is no error.
-    pub async fn start_media(&self) -> anyhow::Result<()> {
-        let claimed = tokio::time::timeout(CHECK_TIMEOUT, self.claim()).await;
-        // Background tasks report other errors.
-        if let Ok(Err(error @ ShopError::Objects(ObjectsError::OtherStore))) = claimed {
-            return Err(error.into());
-        }
+    /// separate workers. The process also starts with an unavailable store, or the wrong one.
+    pub async fn start_media(&self) {
+        let _background_tasks_report_errors =
+            tokio::time::timeout(CHECK_TIMEOUT, self.claim()).await;
         tasks::start_media(&self.shop.host().background, self);
-        Ok(())
     }
 }
 
@@ -70,7 +62,7 @@ impl Module for Images {
     }
 
     async fn start(&self) -> anyhow::Result<()> {
-        self.start_media().await?;
+        self.start_media().await;
         tasks::start_maintenance(&self.shop.host().background, self);
         Ok(())
     }

@@ -9,8 +9,16 @@ problem_sets! {
     ImageProblems = [
         ProblemKind::NOT_FOUND, ShopProblem::TOO_MANY_IMAGES, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
         ShopProblem::BAD_IMAGE, ProblemKind::VALIDATION, ProblemKind::INVALID_JSON, ShopProblem::PRODUCT_UNREADABLE,
+        ShopProblem::ACTION_UNDONE,
     ];
-    /// Problems of getting or deleting an image.
+    /// Problems of changing an image.
+    EditImageProblems = [
+        ProblemKind::INVALID_JSON, ProblemKind::NOT_FOUND, ProblemKind::PAYLOAD_TOO_LARGE, ProblemKind::UNSUPPORTED_MEDIA_TYPE,
+        ProblemKind::VALIDATION, ShopProblem::ACTION_UNDONE,
+    ];
+    /// Problems of deleting an image.
+    DeleteImageProblems = [ProblemKind::NOT_FOUND, ShopProblem::ACTION_UNDONE];
+    /// Problems of getting an image.
     ImageNameProblems = [ProblemKind::NOT_FOUND];
     /// Problems of downloading a rendition.
     MediaProblems = [ProblemKind::NOT_FOUND, ProblemKind::RANGE_NOT_SATISFIABLE];

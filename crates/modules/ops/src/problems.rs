@@ -1,4 +1,4 @@
-//! Errors of mitigations and people as problems.
+//! Errors of mitigations, people and API keys as problems.
 
 use stanchion_guard::GuardError;
 use stanchion_web::auth::oidc::{ProviderError, UnknownClaim};
@@ -6,7 +6,7 @@ use stanchion_web::auth::{forbidden, invalid_credentials};
 use stanchion_web::people::PeopleError;
 use stanchion_web::{Problem, ProblemKind, problem_kinds, problem_sets};
 
-/// The problem types of mitigations and people.
+/// The problem types of mitigations, people and API keys.
 #[derive(Debug)]
 pub struct OpsProblem;
 
@@ -18,6 +18,8 @@ problem_kinds! {
     MITIGATION_CONFLICT = "mitigation-conflict", CONFLICT, "Conflicting mitigations";
     /// The change would leave the shop without an owner.
     LAST_OWNER = "last-owner", CONFLICT, "The shop needs an owner";
+    /// The API key has created keys, and the request does not say whether to revoke them too.
+    KEY_HAS_DESCENDANTS = "key-has-descendants", CONFLICT, "API key has created other keys";
 }
 
 problem_sets! {
@@ -33,6 +35,8 @@ problem_sets! {
     PersonProblems = [OpsProblem::REAUTHENTICATION_REQUIRED, ProblemKind::NOT_FOUND, OpsProblem::LAST_OWNER];
     /// Problem of inviting a person, creating an API key or ending another session.
     GrantProblems = [OpsProblem::REAUTHENTICATION_REQUIRED];
+    /// Problem of revoking an API key.
+    RevocationProblems = [OpsProblem::KEY_HAS_DESCENDANTS];
     /// Problems of signing in.
     SignInProblems = [ProblemKind::UNAUTHENTICATED, ProblemKind::FORBIDDEN, ProblemKind::STORAGE_FULL];
 }

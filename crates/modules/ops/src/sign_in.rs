@@ -147,7 +147,6 @@ impl SignIn {
         }
         let stored = person
             .as_ref()
-            .filter(|person| person.has_password())
             .and_then(|person| person.password_hash.as_deref());
         let is_correct = self.hasher.verify(&attempt.password, stored).await?;
         let id = person.as_ref().map(|person| person.id.to_string());

@@ -286,7 +286,7 @@ pub(crate) async fn list_webhook_attempts(
 
 /// List a webhook's failed events
 ///
-/// These events kept failing while others were delivered. They are retried for a day. Resume the
+/// These events kept failing while others were delivered. They are retried for a week. Resume the
 /// webhook to send them again. Once the oldest has waited for 30 days, or there are more than
 /// 100,000, one `feed.gap` replaces them. You also need the scopes for the webhook's event types.
 #[utoipa::path(get, path = "/v1/webhooks/{name}/failed-events", tag = "events", params(InPath, FailedEventsQuery),

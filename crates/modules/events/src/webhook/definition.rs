@@ -18,7 +18,7 @@ const CONTEXT: &str = "stanchion 2026-12 webhook secrets";
 
 #[derive(Clone, Default, PartialEq, Eq, Deserialize, Serialize)]
 pub(crate) struct Definition {
-    /// Names without patterns, so that a later release adds no type whose scope was never checked.
+    /// Names without patterns, so that an upgrade adds no type whose scope was never checked.
     pub(crate) types: Vec<String>,
     pub(crate) window: u16,
     pub(crate) created_by: String,

@@ -15,6 +15,7 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use super::Webhook;
+use super::event_id::{FormerIds, event_id};
 use super::row::{Cursor, State};
 use super::scout::Scout;
 use super::send::Sent;
@@ -65,6 +66,7 @@ pub(super) struct Delivery<'a> {
     services: &'a Services,
     /// The state that the lease keeper saves.
     state: &'a watch::Sender<State>,
+    former_ids: Option<FormerIds>,
     window: Window<Cursor>,
     /// Cursor after the events in the window.
     unread: Cursor,
@@ -86,12 +88,14 @@ impl<'a> Delivery<'a> {
         state: &'a watch::Sender<State>,
     ) -> Self {
         let unread = state.borrow().cursor.clone();
+        let former_ids = state.borrow().former_ids;
         let latency =
             histogram!("stanchion_webhook_delivery_seconds", "webhook" => webhook.label.clone());
         Self {
             webhook,
             services,
             state,
+            former_ids,
             window: Window::new(),
             unread,
             scout: None,
@@ -170,7 +174,8 @@ impl<'a> Delivery<'a> {
         let is_full = self.window.len() >= MAX_PENDING;
         let scout = is_full.then(|| self.scout.get_or_insert_with(new_scout));
         let cursor = scout.as_ref().map_or(&*from, |scout| &scout.unread);
-        let Some(mut page) = read_page(self.webhook, &self.services.host, cursor).await? else {
+        let page = read_page(self.webhook, &self.services.host, cursor, self.former_ids);
+        let Some(mut page) = page.await? else {
             return self.skip_gap().await;
         };
         if let Some(scout) = scout {
@@ -215,10 +220,7 @@ impl<'a> Delivery<'a> {
     async fn skip_gap(&mut self) -> Result<Read, StoreError> {
         let store = &self.services.host.store;
         let lost = self.window.cursor().unwrap_or(&self.unread).clone();
-        let cursor = Cursor {
-            position: store.position_after_gap(&lost.position).await?,
-            gap: Some(store.clock().now()),
-        };
+        let cursor = lost.skip_gap(store).await?;
         tracing::warn!(webhook = %self.webhook.spec.name, "changes are missing; the subscriber gets feed.gap");
         self.state.send_modify(|state| state.cursor = cursor);
         Ok(Read::Gap)
@@ -317,6 +319,7 @@ async fn read_page(
     webhook: &Webhook,
     host: &Host,
     from: &Cursor,
+    former_ids: Option<FormerIds>,
 ) -> Result<Option<Page>, StoreError> {
     let Some(page) = host.store.changes(&from.position, PAGE).await? else {
         return Ok(None);
@@ -347,9 +350,10 @@ async fn read_page(
             continue;
         }
         let product_id = variant.map(|variant| variant.product_id);
+        let id = event_id(entry, former_ids);
         let event = spec
             .encoder
-            .of_entry(&host.store, r#type, incarnation, entry, product_id);
+            .of_entry(&host.store, r#type, id, entry, product_id);
         items.push(item(event.await?, entry.seq, entry.at));
     }
     Ok(Some(Page {

@@ -1,8 +1,8 @@
 //! The events that were set aside, and their retries.
 //!
 //! An event that keeps failing while others pass moves to a table, so that the cursor can go on.
-//! The server that holds the lease retries it for a day. After that, it waits until someone resumes
-//! the webhook, or until a `feed.gap` replaces it.
+//! The server that holds the lease retries it for a week. After that, it waits until someone
+//! resumes the webhook, or until a `feed.gap` replaces it.
 //!
 //! What is sent or shown is limited to the webhook's current types, because those are what a
 //! caller's scopes are checked against.
@@ -25,8 +25,9 @@ const BACKOFF: Backoff = Backoff {
     cap: Duration::from_hours(1),
     jitter: Jitter::None,
 };
-/// Number of pauses between automatic retries. Together they last a day.
-const MAX_PAUSES: u32 = 35;
+/// Number of pauses between automatic retries. Together they last a week, so that a receiver that
+/// is repaired after a long weekend needs no further step.
+const MAX_PAUSES: u32 = 179;
 const RETENTION: Duration = Duration::from_hours(30 * 24);
 /// Number of events that a webhook may keep.
 const MAX_KEPT: i64 = 100_000;
@@ -256,7 +257,7 @@ fn pause(earlier_retries: i64) -> Option<Duration> {
     (pauses < MAX_PAUSES).then(|| BACKOFF.pause(pauses, 0))
 }
 
-/// Makes all failed events of a webhook due, with another day of retries.
+/// Makes all failed events of a webhook due, with another week of retries.
 pub(super) async fn restart_retries(store: &Store, name: &str) -> Result<(), StoreError> {
     let sql = "UPDATE stanchion_events.failed_events SET retries = 0, retry_at = now() WHERE name = $1 AND event_id {in SELECT event_id
             FROM stanchion_events.failed_events WHERE name = $1 AND event_id > $2 AND (retries > 0 OR retry_at > now())
@@ -279,8 +280,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn retries_end_after_a_day() {
+    fn retries_end_after_a_week() {
         let total: Duration = (0..).map_while(pause).sum();
-        assert_eq!(total.as_secs() / 3_600, 24);
+        assert_eq!(total.as_secs() / 3_600, 7 * 24);
     }
 }

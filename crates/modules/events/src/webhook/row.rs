@@ -10,6 +10,7 @@ use stanchion_store::{Store, StoreError, Tx};
 use stanchion_web::Host;
 use stanchion_web::audit::{self, Action, Actor, Entry};
 
+use super::event_id::FormerIds;
 use super::send::is_gone;
 use super::{Definition, failed};
 use crate::{Attempt, ConnectionState, LastError};
@@ -30,6 +31,8 @@ pub(super) struct State {
     pub(super) cursor: Cursor,
     pub(super) connection: ConnectionState,
     pub(super) last_error: Option<LastError>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) former_ids: Option<FormerIds>,
 }
 
 /// The columns that say what a webhook is.
@@ -335,7 +338,7 @@ impl Row {
 }
 
 impl State {
-    fn to_json(&self) -> String {
+    pub(super) fn to_json(&self) -> String {
         serde_json::to_string(self).expect("all keys are strings")
     }
 
@@ -349,11 +352,20 @@ impl State {
             cursor,
             connection: ConnectionState::Unknown,
             last_error: None,
+            former_ids: None,
         }
     }
 }
 
 impl Cursor {
+    /// Returns the cursor that replaces this one if changes after it are missing.
+    pub(super) async fn skip_gap(&self, store: &Store) -> Result<Self, StoreError> {
+        Ok(Self {
+            position: store.position_after_gap(&self.position).await?,
+            gap: Some(store.clock().now()),
+        })
+    }
+
     /// Returns the cursor at the newest change, for a subscriber that has missed earlier ones.
     pub(super) async fn after_gap(store: &Store) -> Result<Self, StoreError> {
         Ok(Self {

@@ -55,6 +55,7 @@ impl Images {
         let add = async {
             let mut tx = self.store.begin().await?;
             let mut locked = self.catalog.lock_images(&mut tx, product).await?;
+            check_variant(&locked, variant)?;
             let image = self
                 .add_rendered(&mut tx, &mut locked, &rendered, false)
                 .await?;
@@ -64,6 +65,15 @@ impl Images {
         };
         let added = self.cache.write(add, |()| Some(product));
         added.await.map_err(failure)
+    }
+}
+
+/// Fails if a variant has been removed while its image was loading. Shoppers would see an image
+/// without variants, even if that one was disabled.
+pub(super) fn check_variant(locked: &LockedImages, variant: &Variant) -> Result<(), ShopError> {
+    match locked.product().variant(variant.id) {
+        Some(_) => Ok(()),
+        None => Err(ShopError::UnknownSkus(vec![variant.fields.sku.clone()])),
     }
 }
 

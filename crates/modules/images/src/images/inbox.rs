@@ -23,7 +23,7 @@ use stanchion_store::Tx;
 use stanchion_store::objects::{Inbox, ObjectsError};
 
 use self::folder::OldImage;
-use super::import::{failure, link_if_several};
+use super::import::{check_variant, failure, link_if_several};
 use super::rendered::Rendered;
 use super::{Images, source_of};
 
@@ -102,6 +102,7 @@ impl Images {
             if folder::last_import(&locked.images, key) != file.last_import {
                 return Ok(false);
             }
+            check_variant(&locked, variant)?;
             self.record_file(&mut tx, &mut locked, &file, edit).await?;
             context.complete(&mut tx).await?;
             self.commit(tx, locked).await?;

@@ -42,7 +42,7 @@ struct Progress {
     counts: ImportedImages,
     /// Jobs that have failed and can be requeued.
     dead: Vec<JobId>,
-    /// Whether a job that is still needed was cancelled or deleted.
+    /// Whether a job that is still needed was cancelled, was deleted, or has left out its image.
     has_lost_job: bool,
 }
 
@@ -123,9 +123,13 @@ impl ImageLists {
                 let state = job.map(|job| job.state);
                 // A completed job has added its image after the list was read.
                 has_failed = matches!(state, None | Some(State::Cancelled | State::Dead));
+                // Or it has left the image out, because its variants were missing at the time.
+                let may_be_left_out = state == Some(State::Completed)
+                    && image.is_none()
+                    && !listed.variants.is_empty();
                 if state == Some(State::Dead) {
                     progress.dead.push(JobId(id));
-                } else if has_failed && new.urls.contains_key(&listed.source) {
+                } else if (has_failed || may_be_left_out) && new.urls.contains_key(&listed.source) {
                     progress.has_lost_job = true;
                 }
             }
@@ -235,6 +239,10 @@ impl Images {
             return Ok(false);
         };
         let before = list.applied.clone();
+        list.listed.retain(|listed| {
+            before.downloaded.contains_key(&listed.source)
+                || !listed.has_lost_its_variants(locked.product())
+        });
         let is_listed = list.listed.iter().any(|listed| listed.source == source);
         let is_lacking = is_listed && !before.downloaded.contains_key(source);
         let mut added = None;

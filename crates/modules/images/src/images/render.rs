@@ -261,12 +261,9 @@ impl Images {
     /// Copies the original from the object store to the file `original` in `directory`.
     async fn fetch(&self, original: ContentHash, directory: &Path) -> Result<(), Failure> {
         let key = object_key(Key::Original(original))?;
-        let mut found = match self.objects.get(&key, Wanted::All).await {
+        let mut found = match self.objects.get_checked(&key, Wanted::All).await {
             Ok(found) => found,
-            Err(error @ ObjectsError::NotFound) => {
-                self.check_store().await?;
-                return Err(Failure::permanent(error));
-            }
+            Err(error @ ObjectsError::NotFound) => return Err(Failure::permanent(error)),
             Err(error) => return Err(error.into()),
         };
         let mut file = tokio::fs::File::create(directory.join(sandbox::ORIGINAL)).await?;

@@ -168,7 +168,7 @@ impl Images {
         // The original goes first, so that the retries during an outage of the store render
         // nothing.
         let key = object_key(Key::Original(original))?;
-        self.objects.stage(&key).await?;
+        self.stage(&key).await?;
         self.objects
             .put_file(&key, &directory.join(ORIGINAL))
             .await?;
@@ -189,7 +189,7 @@ impl Images {
             for file in files {
                 let key = object_key(file.key())?;
                 renditions.push(published(file.rendition, file.bytes.len() as u64, &key));
-                self.objects.stage(&key).await?;
+                self.stage(&key).await?;
                 self.objects.put(&key, file.bytes).await?;
             }
         }
@@ -221,7 +221,7 @@ impl Images {
             files.push((key, file.bytes.into()));
         }
         let puts = files.into_iter().map(|(key, bytes)| async move {
-            self.objects.stage(&key).await?;
+            self.stage(&key).await?;
             Ok::<_, ShopError>(self.objects.put(&key, bytes).await?)
         });
         futures_util::future::try_join_all(puts).await?;

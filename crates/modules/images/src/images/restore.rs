@@ -1,44 +1,50 @@
-//! Keeps the originals of deleted images, and brings the images back for an undo.
+//! Deletes images but keeps their originals, and brings the images back for an undo.
 
 use std::time::Duration;
 
 use stanchion_catalog::history::DeletedImage;
-use stanchion_catalog::{ImageEdit, ImagePatch, ImageState, LockedImages, Original};
+use stanchion_catalog::{Catalog, ImageEdit, ImagePatch, ImageState, LockedImages, Original};
 use stanchion_jobs::{JobId, Jobs, JobsError, NewJob};
 use stanchion_kernel::Uuid;
 use stanchion_media::{ContentHash, Encoding, Key, Recipe, RenderTask};
 use stanchion_shop::{Shop, ShopError};
-use stanchion_store::Tx;
 use stanchion_store::objects::Objects;
+use stanchion_store::{StoreError, Tx};
 
+use super::object_key;
 use super::render::render_job;
-use super::{Images, object_key};
 
-impl Images {
-    /// Keeps an image that is about to be deleted, if an undo can ask for it.
-    pub(super) async fn keep_for_undo(
-        &self,
-        tx: &mut Tx,
-        locked: &mut LockedImages,
-        image: Uuid,
-    ) -> Result<(), ShopError> {
-        let image = locked.get_mut(image)?.clone();
-        if !self.catalog.is_acting() || image.state == ImageState::Failed {
-            return Ok(());
-        }
-        let owner = self
-            .catalog
-            .keep_deleted_image(tx, locked.product(), &image)
-            .await?;
-        hold_original(tx, owner, &image.original).await
-    }
-}
-
-/// Adds deleted images to their product again, as if they were uploaded. Unlike [`Images`], it
-/// needs no object store.
+/// Deletes images of a product, and keeps them if an undo can ask for them. Unlike
+/// [`Images`](super::Images), it needs no object store.
 ///
 /// # Errors
-/// [`ShopError::TooManyImages`], a conflict if one is already back, and errors of the database.
+/// `NotFound` if the product lacks one of them, and errors of the database.
+pub async fn delete_images(
+    catalog: &Catalog,
+    tx: &mut Tx,
+    mut locked: LockedImages,
+    images: &[Uuid],
+) -> Result<(), ShopError> {
+    for &id in images {
+        let image = locked.get_mut(id)?.clone();
+        if catalog.is_acting() && image.state != ImageState::Failed {
+            let owner = catalog
+                .keep_deleted_image(tx, locked.product(), &image)
+                .await?;
+            hold_original(tx, owner, &image.original).await?;
+        }
+        locked.remove(id);
+        Objects::release(tx, id).await?;
+    }
+    Ok(catalog.save_images(tx, locked).await?)
+}
+
+/// Adds deleted images to their product again, as if they were uploaded. It needs no object store
+/// either.
+///
+/// # Errors
+/// [`ShopError::TooManyImages`], a conflict if one is already back or has lost the variant that hid
+/// it, and errors of the database.
 pub async fn restore_images(
     shop: &Shop,
     tx: &mut Tx,
@@ -50,6 +56,10 @@ pub async fn restore_images(
     let jobs = Jobs::new(stanchion_jobs::open(&host.store), host.ids.clone());
     let mut locked = shop.catalog().lock_images(tx, product).await?;
     for deleted in images {
+        let variants = locked.product().variants.iter().map(|variant| variant.id);
+        if deleted.would_be_exposed(variants) {
+            return Err(StoreError::Conflict("the image's variant has been deleted".into()).into());
+        }
         shop.catalog().mark_image_restored(tx, deleted.id).await?;
         let JobId(new_id) = jobs.next_id();
         // The product may have the same bytes again.

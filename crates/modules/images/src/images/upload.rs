@@ -166,7 +166,7 @@ impl Images {
     ) -> Result<Vec<Uuid>, ShopError> {
         for upload in uploads {
             let original = object_key(Key::Original(upload.hash))?;
-            self.objects.stage(&original).await?;
+            self.stage(&original).await?;
             self.objects
                 .put_file(&original, &upload.directory.path().join(ORIGINAL))
                 .await?;
@@ -285,11 +285,10 @@ impl Images {
 
     async fn remove(&self, image: Uuid) -> Result<Uuid, ShopError> {
         let mut tx = self.store.begin().await?;
-        let mut locked = self.catalog.lock_images_with(&mut tx, image).await?;
+        let locked = self.catalog.lock_images_with(&mut tx, image).await?;
         let product = locked.product().id;
-        self.keep_for_undo(&mut tx, &mut locked, image).await?;
-        locked.remove(image);
-        self.commit(tx, locked).await?;
+        super::delete_images(&self.catalog, &mut tx, locked, &[image]).await?;
+        tx.commit().await?;
         // A failure is harmless: the job finds no image and ends.
         if let Err(error) = self.jobs.job_store().cancel(JobId(image)).await {
             tracing::debug!(%error, %image, "cannot cancel the job of a deleted image");

@@ -8,8 +8,8 @@ use crate::metrics_router::TEXT_FORMAT;
 
 /// Get metrics in the Prometheus text format
 ///
-/// No credentials are required on a separate address for metrics. If the server listens on a
-/// loopback address only, they are required only for a request that a proxy has forwarded.
+/// If `server.metrics_listen` is set, this route is served only at that address, where it needs no
+/// credentials.
 #[utoipa::path(get, path = "/metrics", tag = "service", responses(
     (status = 200, description = "All metrics", body = String, content_type = "text/plain"),
 ))]

@@ -5,7 +5,7 @@ use axum::extract::State;
 use serde::{Deserialize, Serialize};
 use stanchion_guard::Action;
 use stanchion_web::auth::Caller;
-use stanchion_web::extract::{Named, Parameters, Strict, unknown};
+use stanchion_web::extract::{Named, Strict};
 use stanchion_web::problem::Problem;
 use utoipa::ToSchema;
 
@@ -80,13 +80,8 @@ pub(crate) async fn put_switch(
     State(ops): State<Arc<Ops>>,
     caller: Caller,
     Named(name): Named<String>,
-    parameters: Parameters,
     Strict { value: input, .. }: Strict<SwitchInput>,
 ) -> Result<Json<GuardResult>, Problem> {
-    // A request with `dry_run` must not change the switch.
-    if let Some((name, _)) = parameters.into_iter().next() {
-        return Err(unknown(&name));
-    }
     let origin = origin(&caller, input.author, input.reason);
     apply(
         &ops,

@@ -50,7 +50,7 @@ pub(crate) struct ImageFile(Vec<u8>);
 #[derive(ToSchema)]
 #[expect(dead_code, reason = "it describes a form in the OpenAPI document")]
 pub(crate) struct ImageForm {
-    /// One part for each image. Other fields are ignored, and can total up to 64 KiB.
+    /// One part for each image. Any other field is rejected.
     file: Vec<ImageFile>,
 }
 

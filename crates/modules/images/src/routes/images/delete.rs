@@ -8,7 +8,7 @@ use stanchion_web::extract::Id;
 use stanchion_web::problem::Problem;
 
 use crate::Images;
-use crate::problems::ImageNameProblems;
+use crate::problems::DeleteImageProblems;
 
 /// Delete a product image
 ///
@@ -16,7 +16,7 @@ use crate::problems::ImageNameProblems;
 /// a while. For 30 days, you can restore it by undoing the action with `POST /v1/actions`.
 #[utoipa::path(delete, path = "/v1/images/{id}", tag = "images",
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the image"), ActionKey),
-    responses((status = 204, description = "Deleted"), ImageNameProblems))]
+    responses((status = 204, description = "Deleted"), DeleteImageProblems))]
 pub(crate) async fn delete_image(
     State(images): State<Arc<Images>>,
     Id(id): Id,

@@ -4,12 +4,13 @@ use axum::Json;
 use axum::extract::State;
 use stanchion_catalog::{Image, ImageEdit, ImagePatch};
 use stanchion_shop::extract::ActionKey;
-use stanchion_shop::problems::{EditProblems, to_problem};
+use stanchion_shop::problems::to_problem;
 use stanchion_web::auth::Caller;
 use stanchion_web::extract::{Id, MergePatch};
 use stanchion_web::problem::Problem;
 
 use crate::Images;
+use crate::problems::EditImageProblems;
 
 /// Update an image's alternative text or position
 ///
@@ -18,7 +19,7 @@ use crate::Images;
     params(("id" = stanchion_kernel::Uuid, Path, description = "Id of the image"), ActionKey),
     request_body(content((ImagePatch = "application/merge-patch+json"), (ImagePatch = "application/json")),
         description = "Fields to change"),
-    responses((status = 200, description = "Updated image", body = Image), EditProblems))]
+    responses((status = 200, description = "Updated image", body = Image), EditImageProblems))]
 pub(crate) async fn update_image(
     State(images): State<Arc<Images>>,
     Id(id): Id,

@@ -60,8 +60,7 @@ pub(crate) struct CreatedKey {
 /// Create an API key
 ///
 /// The response contains the secret. You cannot read it again later, because only a keyed hash is
-/// stored. The new key stays valid when the key that created it is revoked, unless that key is
-/// revoked with `descendants=true`.
+/// stored. When you revoke the key that created it, you choose whether the new key stays valid.
 ///
 /// A person must have signed in within the last ten minutes. After they are removed or get another
 /// role or password, their keys and the descendants of those keys stay valid, but can no longer
