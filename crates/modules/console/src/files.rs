@@ -136,6 +136,7 @@ const FILES: &[(&str, &str)] = embed![
     "screens/limits/editor.js",
     "screens/limits/keys.js",
     "screens/limits/quota.js",
+    "screens/limits/reports.js",
     "screens/limits/routes.js",
     "screens/orders.js",
     "screens/orders/dialogs.js",

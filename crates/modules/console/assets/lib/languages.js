@@ -1,5 +1,5 @@
 // The languages that the shop is translated into, which the API calls locales.
-import { api, can, unlessMissing } from "./api.js";
+import { api, can } from "./api.js";
 
 /** @typedef {Result<"get", "/v1/locales">["items"][number]} Language */
 
@@ -8,9 +8,8 @@ export let languages = [];
 
 /** @param {AbortSignal} [signal] */
 export async function loadLanguages(signal) {
-  // During an upgrade, the request can reach a server that lacks this route.
   const list = can("catalog:write")
-    ? await unlessMissing(api.get("/v1/locales", { signal }))
+    ? await api.get("/v1/locales", { signal })
     : undefined;
   languages = list?.items ?? [];
 }

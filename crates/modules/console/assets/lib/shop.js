@@ -1,6 +1,6 @@
 // The shop's currency and its markets. Decimal places come from the server, because those of `Intl` differ from ISO 4217 for PKR, HUF and
 // others.
-import { api, can, unlessMissing } from "./api.js";
+import { api, can } from "./api.js";
 import { money } from "./format.js";
 
 /** @typedef {Result<"get", "/v1/markets">["items"][number]} Market */
@@ -13,10 +13,7 @@ export const shop = { currency: "", decimals: 0, markets: [] };
 export async function loadShop(signal) {
   const [{ currency, decimals, product_url }, markets] = await Promise.all([
     api.get("/v1/shop", { signal }),
-    // During an upgrade, the request can reach a server that lacks this route.
-    can("catalog:write")
-      ? unlessMissing(api.get("/v1/markets", { signal }))
-      : undefined,
+    can("catalog:write") ? api.get("/v1/markets", { signal }) : undefined,
   ]);
   shop.currency = currency ?? "";
   shop.decimals = decimals ?? 0;

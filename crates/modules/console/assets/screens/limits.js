@@ -16,7 +16,8 @@ import {
 import { bucket } from "./limits/bucket.js";
 import { create, edit, remove } from "./limits/editor.js";
 import { keys } from "./limits/keys.js";
-import { quotaOf } from "./limits/quota.js";
+import { plansOf, quotaOf } from "./limits/quota.js";
+import { denials, usage } from "./limits/reports.js";
 import { coverage, PER } from "./limits/routes.js";
 
 /** @typedef {Schemas["Limit"]} Limit */
@@ -29,7 +30,6 @@ export async function render(view) {
   if (name) {
     const limit = await api.get("/v1/limits/{name}", {
       path: { name },
-      query: { details: true },
       signal: view.signal,
     });
     return page(
@@ -41,6 +41,8 @@ export async function render(view) {
       list(view, name),
       can("limits:check") && bucket(view, limit),
       keys(view, limit),
+      denials(view, limit),
+      limit.quota && usage(view, limit),
     );
   }
   const { routes } = await api.get("/v1/limits", { signal: view.signal });
@@ -71,10 +73,7 @@ function list(view, only) {
   );
   return region(view, {
     load: (signal) =>
-      Promise.all([
-        api.get("/v1/limits", { query: { details: true }, signal }),
-        loadDecisions(signal),
-      ]),
+      Promise.all([api.get("/v1/limits", { signal }), loadDecisions(signal)]),
     render: ([{ items, routes }, decisions]) => [
       routes.length === 0 &&
         notice(
@@ -91,8 +90,9 @@ function list(view, only) {
   });
 }
 
-/** Reads the counts by "LIMIT OUTCOME" from the metrics, which can need a scope or be on another port. @param {AbortSignal} signal */
+/** Reads the counts by "LIMIT OUTCOME" from the metrics, which need a scope and can be on another port. @param {AbortSignal} signal */
 async function loadDecisions(signal) {
+  if (!can("metrics:read")) return null;
   const response = await send("get", "/metrics", { signal }).catch(() => null);
   const lines =
     (await response?.text().catch(() => ""))?.matchAll(
@@ -130,8 +130,9 @@ function columns(view, decisions) {
     { title: "Applies to", kind: "wide", cell: coverage },
     {
       title: "Rate",
-      cell: ({ rate, burst, quota, per, local }) => [
+      cell: ({ rate, burst, quota, plans, per, local }) => [
         quota ? quotaOf(quota, burst) : rateOf(rate),
+        plans && h("p", { class: "muted" }, `Plans: ${plansOf(plans)}`),
         h("p", { class: "muted" }, PER[per], local && ", on each server"),
       ],
     },

@@ -1,6 +1,6 @@
 // The sections of `#/settings`: the shop, its markets and languages, API keys, switches and mitigations.
-import { api, caller, can, grants } from "../lib/api.js";
-import { h } from "../lib/dom.js";
+import { Problem, api, caller, can, grants } from "../lib/api.js";
+import { fill, h } from "../lib/dom.js";
 import { duration, number, words } from "../lib/format.js";
 import { checkbox, field, formDialog, input, select } from "../lib/forms.js";
 import { integerIn, integerInput } from "../lib/numbers.js";
@@ -275,17 +275,44 @@ function createKey(refresh, isTemporary) {
   );
 }
 
+/** @param {Schemas["Key"][]} keys */
+const namesOf = (keys) => keys.map(({ name }) => name).join(", ");
+
+/** Asks what becomes of the keys that a revoked key has created. Neither answer is safe as a default. @param {Schemas["Key"][]} keys */
+function descendantsField(keys) {
+  const choices = {
+    "": "Choose…",
+    revoke: "Revoke them too",
+    keep: "Keep them valid",
+  };
+  return field(
+    "Keys that it has created",
+    select("descendants", choices, "", { required: true }),
+    `It has created: ${namesOf(keys)}. If it has leaked, revoke them too.`,
+  );
+}
+
 /** @param {Schemas["Key"]} key @param {() => unknown} refresh */
 export function revoke({ id, name }, refresh) {
+  const question = h("div", { hidden: true });
+  /** Shows the choice if the server asks for one. @param {unknown} error @returns {never} */
+  function askAboutDescendants(error) {
+    if (!(error instanceof Problem) || error.kind !== "key-has-descendants")
+      throw error;
+    const details = /** @type {Schemas["ValidDescendants"]} */ (error.details);
+    question.hidden = false;
+    fill(question, descendantsField(details.valid_descendants));
+    throw new Problem(error.status, {
+      detail: "Nothing is revoked yet, because this key has created others.",
+    });
+  }
   /** @param {Values} values */
   async function submit({ descendants }) {
-    const remaining = await api.delete("/v1/keys/{id}", {
-      path: { id },
-      query: { descendants: Boolean(descendants) },
-    });
-    const names = remaining?.valid_descendants
-      .map(({ name }) => name)
-      .join(", ");
+    const query = descendants ? { descendants: descendants === "revoke" } : {};
+    const remaining = await api
+      .delete("/v1/keys/{id}", { path: { id }, query })
+      .catch(askAboutDescendants);
+    const names = remaining && namesOf(remaining.valid_descendants);
     toast(
       names
         ? `Key revoked. The keys that it created stay valid: ${names}`
@@ -306,9 +333,7 @@ export function revoke({ id, name }, refresh) {
         "warn",
         "You are signed in with this key, and will be signed out.",
       ),
-    checkbox("Also revoke the keys that it has created", {
-      name: "descendants",
-    }),
+    question,
   );
 }
 

@@ -140,6 +140,9 @@ export async function actionDialog(task, productIds, tree) {
         const { body, preview } = included;
         // The rows on the screen can be as old as the first preview.
         previewed = { ...body, unchanged_since: whole.previewed_at };
+        // Only a user who has seen a price rise and included it can confirm that.
+        if (!preview.raised_product_ids)
+          previewed.operation = { ...body.operation, force: undefined };
         const isPartial = preview.checked < preview.total;
         fill(
           apply,
@@ -186,6 +189,9 @@ export async function actionDialog(task, productIds, tree) {
       close.focus();
     } catch (error) {
       if (!(error instanceof Problem)) throw error;
+      if (error.kind === "stock-choice-required")
+        error.message =
+          "This has also changed the stock in the meantime. Cancel, and undo it again to decide on that.";
       const isRefused =
         error.status >= 400 && error.status < 500 && error.status !== 408;
       if (isRefused && !isRetry)

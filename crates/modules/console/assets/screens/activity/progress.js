@@ -44,7 +44,9 @@ export const stoppedNotice = ({ progress }) =>
   progress?.canceled_by !== undefined &&
   notice(
     "warn",
-    `${progress.canceled_by} stopped this after ${number(progress.done)} of ${plural(progress.total, "item")}. Its changes stay until you undo them.`,
+    `${progress.canceled_by} stopped this after ${number(progress.done)} of ${plural(progress.total, "item")}. `,
+    progress.cancel_reason && `${progress.cancel_reason} `,
+    "Its changes stay until you undo them.",
   );
 
 /** @param {View} view @param {string} id */

@@ -53,7 +53,8 @@ export function undoButton(
         operation: ({ stock }) => ({
           type: "undo",
           action_id: actionId,
-          stock: stock ? true : undefined,
+          // A running import may still reach the stock, and the server then asks for a choice.
+          stock: changes_stock ? Boolean(stock) : undefined,
         }),
         label: () => `${verb} now`,
       },

@@ -54,7 +54,12 @@ import {
   savedSales,
 } from "./editor/sales.js";
 import { saver } from "./editor/save.js";
-import { hasQuantity, hasVariants, variantTable } from "./editor/variants.js";
+import {
+  hasQuantity,
+  hasVariants,
+  isCounted,
+  variantTable,
+} from "./editor/variants.js";
 import { lastVisit } from "./frame.js";
 import { deletedProduct, historyCard } from "./history.js";
 import {
@@ -490,7 +495,12 @@ function inventoryCard(draft, locations) {
     "Only someone who may change stock can turn this off.",
   );
   const trackingField = sharedField(draft, tracking);
-  trackingField.append(trackingHint);
+  const countHint = h(
+    "small",
+    { class: "muted" },
+    "If units were shipped while this was off, saving sets the quantity to 0 unless you enter a new one.",
+  );
+  trackingField.append(trackingHint, countHint);
   const [sku, barcode, counted] = [
     input("sku", { maxlength: 64 }),
     integerInput("barcode"),
@@ -515,6 +525,9 @@ function inventoryCard(draft, locations) {
       draft.kept.some(({ stored }) => stored?.track_stock);
     untracked.disabled = mustTrack;
     trackingHint.hidden = !mustTrack;
+    countHint.hidden = !draft.kept.some(
+      (row) => row.stored?.track_stock === false && isCounted(row),
+    );
     place.hidden = location.length < 2 || !hasQuantity(draft);
   });
   const element = card(

@@ -229,7 +229,7 @@ function csvOptions() {
   });
   const more = h(
     "details",
-    { hidden: !!shop.currency && !can("stock:write") },
+    {},
     h("summary", { class: "muted" }, "More options"),
     h(
       "div",
@@ -246,6 +246,9 @@ function csvOptions() {
           input("default_location"),
           "For a Shopify inventory file: the location whose stock came with your product import.",
         ),
+      checkbox("Let a future or past sale end a running one at once", {
+        name: "force",
+      }),
     ),
   );
   const complete = checkbox("This is my whole catalog: list what is missing", {
@@ -277,6 +280,7 @@ function csvOptions() {
       return {
         ...values,
         set_stock: "set_stock" in values,
+        force: "force" in values,
         complete: "complete" in values,
         withdraw: "complete" in values && "withdraw" in values,
       };

@@ -24,9 +24,6 @@ const parentField = (tree, value, without) =>
   field(
     "Inside",
     tree.select({ name: "parent", none: "Main menu", value, without }),
-    without &&
-      tree.hasRuleWithin(without) &&
-      "A rule makes this category public, along with any that you move it into.",
   );
 
 /** Resolves to the key of the new category, unless the user cancels. @param {Tree} tree @param {string | null} parent */
@@ -70,9 +67,7 @@ export async function askForNewCategory(tree, parent) {
     fields,
   );
   if (!isCreated) return undefined;
-  toast(
-    "Category created. Customers see it once it has an active product or a rule.",
-  );
+  toast("Category created. Customers see it once it has an active product.");
   return key;
 }
 

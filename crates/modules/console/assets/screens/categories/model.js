@@ -54,14 +54,6 @@ export class Tree {
     return this.path(key).some((category) => category.key === ancestor);
   }
 
-  /** Tells whether a category or one below it has a rule. @param {string} key @returns {boolean} */
-  hasRuleWithin(key) {
-    return (
-      Boolean(this.byKey.get(key)?.rule) ||
-      this.children(key).some((child) => this.hasRuleWithin(child.key))
-    );
-  }
-
   /** Creates a control to choose a category.
    * @param {{ name: string, none: string, value?: string | null, required?: boolean, without?: string }} options
    *   `none` labels the empty choice, and `without` leaves out a category with its descendants. */

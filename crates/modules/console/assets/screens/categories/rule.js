@@ -153,9 +153,10 @@ async function confirmChange(view, seen, rule) {
           : "Someone has removed the rule in the meantime.",
       ),
     rule
-      ? notice(
-          "warn",
-          `Customers will be able to see ${names}, even while no product matches.`,
+      ? h(
+          "p",
+          {},
+          `Customers will see ${names} whenever an active product matches.`,
         )
       : h(
           "p",

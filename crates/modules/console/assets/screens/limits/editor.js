@@ -22,8 +22,7 @@ const FALLBACKS = {
 };
 
 /** @param {string} name */
-const read = (name) =>
-  api.get("/v1/limits/{name}", { path: { name }, query: { details: true } });
+const read = (name) => api.get("/v1/limits/{name}", { path: { name } });
 
 /** @param {View} view @param {Kind} kind */
 export const create = (view, kind) => open(view, kind);

@@ -1,5 +1,5 @@
 // The controls for one key of a limit: look it up, reset it, refund tokens, and override its rate and burst.
-import { api } from "../../lib/api.js";
+import { api, hasStatus } from "../../lib/api.js";
 import { fill, h } from "../../lib/dom.js";
 import { duration, number, rateOf } from "../../lib/format.js";
 import {
@@ -7,6 +7,7 @@ import {
   form,
   formDialog,
   input,
+  select,
   submitButton,
 } from "../../lib/forms.js";
 import { integerIn, integerInput } from "../../lib/numbers.js";
@@ -66,7 +67,7 @@ export function rateIn(values) {
 }
 
 /** @param {View} view @param {Schemas["Limit"]} limit */
-export function keys(view, { name, per, quota }) {
+export function keys(view, { name, per, quota, plans }) {
   const path = { name };
   /** @param {Size} size */
   const sizeOf = ({ rate, burst }) =>
@@ -77,11 +78,15 @@ export function keys(view, { name, per, quota }) {
     h("span", { class: "muted" }, "A lookup uses no tokens."),
   );
 
+  const planNames = Object.keys(plans ?? {}).map((plan) => [plan, plan]);
+  const plan = select("plan", Object.fromEntries(planNames));
+  plan.prepend(new Option("No plan", "", true, true));
+
   /** @param {string} key */
   async function show(key) {
     const bucket = await api.get("/v1/limits/{name}/bucket", {
       path,
-      query: { key },
+      query: { key, plan: plan.value || undefined },
       signal: view.signal,
     });
     const local =
@@ -104,8 +109,12 @@ export function keys(view, { name, per, quota }) {
   }
   /** Asks for a change, and shows its result. @param {string} key @param {Parameters<typeof formDialog>} dialog */
   async function change(key, ...dialog) {
-    if (await formDialog(...dialog))
-      await Promise.all([show(key), overrides.refresh()]);
+    if (!(await formDialog(...dialog))) return;
+    const shown = show(key).catch((error) => {
+      // A removed override can have had a key that no request uses.
+      if (!hasStatus(error, 400)) throw error;
+    });
+    await Promise.all([shown, overrides.refresh()]);
   }
   /** @param {string} key */
   function reset(key) {
@@ -207,7 +216,8 @@ export function keys(view, { name, per, quota }) {
     input("key", { required: true }),
     KEYS[per],
   );
-  const search = form(({ key }) => show(key), lookup, submitButton("Look up"), {
+  const fields = [lookup, plans && field("Plan", plan)];
+  const search = form(({ key }) => show(key), fields, submitButton("Look up"), {
     savesNothing: true,
   });
   const header = {

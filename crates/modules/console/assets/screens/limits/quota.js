@@ -1,7 +1,7 @@
 // The fields of a quota, and the words for its calendar.
 import { h } from "../../lib/dom.js";
 import { number } from "../../lib/format.js";
-import { field, input, select } from "../../lib/forms.js";
+import { field, input, invalid, select } from "../../lib/forms.js";
 import { integerIn, integerInput } from "../../lib/numbers.js";
 
 /** @typedef {Schemas["Quota"]} Quota */
@@ -26,12 +26,46 @@ export const allowanceIn = (values) => ({
   burst: integerIn(values, "burst", { min: 1 }),
 });
 
+/** Formats plans, such as "free = 1000; pro = 50000". @param {Record<string, number>} plans */
+export const plansOf = (plans) =>
+  Object.entries(plans)
+    .map(([name, tokens]) => `${name} = ${tokens}`)
+    .join("; ");
+
+/** @param {Record<string, number>} plans */
+const plansField = (plans) =>
+  field(
+    "Plans",
+    input("plans", { value: plansOf(plans) }),
+    "Optional, such as “free = 1000; pro = 50000”. A check that names a plan gets its tokens instead.",
+  );
+
+/** Reads the value of `plansField`. @param {Values} values */
+function plansIn(values) {
+  const plans = values.plans
+    .split(";")
+    .filter((plan) => plan.trim())
+    .map((plan) => {
+      const [, name, tokens] = /^\s*(\S+?)\s*=\s*(\d+)\s*$/.exec(plan) ?? [];
+      if (!name)
+        throw invalid("plans", "must look like `free = 1000; pro = 50000`");
+      return /** @type {const} */ ([name, Number(tokens)]);
+    });
+  if (new Map(plans).size < plans.length)
+    throw invalid("plans", "must name each plan only once");
+  return Object.fromEntries(plans);
+}
+
 /** Creates the fields of a new quota, or those that can change in a stored one. @param {Schemas["Limit"]} [stored] */
 export function quotaFields(stored) {
   if (stored?.quota)
     return {
-      fields: [allowanceField(stored.quota, stored.burst)],
-      read: allowanceIn,
+      fields: [
+        allowanceField(stored.quota, stored.burst),
+        plansField(stored.plans ?? {}),
+      ],
+      /** @param {Values} values */
+      read: (values) => ({ ...allowanceIn(values), plans: plansIn(values) }),
     };
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
   return {
@@ -47,10 +81,12 @@ export function quotaFields(stored) {
         input("quota/time_zone", { required: true, value: timeZone }),
         "The quota resets at midnight there. You cannot change the period or the time zone later.",
       ),
+      plansField({}),
     ],
     /** @param {Values} values */
     read: (values) => ({
       ...allowanceIn(values),
+      plans: plansIn(values),
       quota: {
         period: /** @type {Schemas["QuotaPeriod"]} */ (values["quota/period"]),
         time_zone: values["quota/time_zone"],

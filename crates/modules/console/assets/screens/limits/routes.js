@@ -212,12 +212,17 @@ export async function routeFields(limit, name) {
       field("Counted", per),
     ),
     warning,
+    checkbox(
+      "Count on each server separately (faster, but each one allows the whole limit)",
+      { name: "local", checked: limit?.shared === false },
+    ),
   ];
   /** @param {Values} values */
   const read = (values) => ({
     routes: picker.read(),
     per: /** @type {Schemas["LimitPer"]} */ (values.per),
     callers: /** @type {Schemas["LimitCallers"]} */ (values.callers),
+    shared: !("local" in values),
   });
   return { fields, read };
 }

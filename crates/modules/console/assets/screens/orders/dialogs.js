@@ -16,8 +16,10 @@ import {
 import {
   lineList,
   numberOf,
+  orderedAs,
   productOf,
   returnable,
+  unitsOf,
   unshipped,
   unshippedAt,
 } from "./parts.js";
@@ -87,11 +89,17 @@ function quantities(order, left, { label, initial }) {
     h(
       "div",
       { class: "field order-quantity" },
-      item(productOf(line), { note: `Up to ${number(left(line))}` }),
+      item(productOf(line), {
+        note: [`Up to ${number(left(line))}`, orderedAs(line)]
+          .filter(Boolean)
+          .join(", "),
+      }),
       integerInput(`units-${index}`, {
         value: initial?.(line),
         placeholder: "0",
-        "aria-label": `${label}: ${line.sku}`,
+        "aria-label": [`${label}: ${line.sku}`, orderedAs(line)]
+          .filter(Boolean)
+          .join(", "),
       }),
     ),
   );
@@ -102,7 +110,7 @@ function quantities(order, left, { label, initial }) {
       const quantity = values[name].trim()
         ? integerIn(values, name, { max: left(line) })
         : 0;
-      return quantity > 0 ? { sku: line.sku, quantity } : [];
+      return quantity > 0 ? unitsOf(line, quantity) : [];
     });
     if (entered.length === 0)
       throw new Problem(422, { detail: "Enter at least one unit." });

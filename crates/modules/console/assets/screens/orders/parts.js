@@ -31,6 +31,11 @@ export async function addProducts(orders, signal) {
     pages.flatMap(({ items }) => items).map((stock) => [stock.sku, stock]),
   );
   for (const line of lines) line.stock = bySku.get(line.sku);
+  // The variant that has a SKU now comes first. A later line with that SKU may be a deleted one.
+  for (const order of orders)
+    for (const line of order.lines)
+      if (order.lines.find(({ sku }) => sku === line.sku) !== line)
+        line.stock = undefined;
   const compare = await variantOrder(lines, signal);
   for (const order of orders) order.lines.sort(compare);
   for (const line of lines) line.components?.sort(compare);
@@ -54,6 +59,15 @@ export const productOf = ({ sku, stock }) => stock ?? { sku };
 export const unshipped = ({ quantity, fulfilled }) => quantity - fulfilled;
 /** @param {Line} line */
 export const returnable = ({ fulfilled, returned }) => fulfilled - returned;
+/** Names units of a line in a request. Its SKU alone may fit another line too. @param {Line} line @param {number} quantity */
+export const unitsOf = ({ sku, ordered_as }, quantity) => ({
+  sku,
+  ordered_as,
+  quantity,
+});
+/** @param {Line} line */
+export const orderedAs = ({ ordered_as }) =>
+  ordered_as && `ordered as ${ordered_as}`;
 /** @param {{ quantity: number }[]} lines */
 export const totalUnits = (lines) =>
   lines.reduce((sum, { quantity }) => sum + quantity, 0);
@@ -76,7 +90,7 @@ export function unshippedAt(line, code) {
 /** Returns the lines of a shipment of all that is left at a location, or anywhere. @param {Order} order @param {string | null} [code] */
 export const parcelOf = ({ lines }, code) =>
   lines
-    .map((line) => ({ sku: line.sku, quantity: unshippedAt(line, code) }))
+    .map((line) => unitsOf(line, unshippedAt(line, code)))
     .filter(({ quantity }) => quantity > 0);
 
 /** Tells whether a location has fewer units of a part than its orders need. @param {Line} part */
@@ -141,12 +155,14 @@ export function when({ state, created_at, expires_at, ...order }) {
 }
 
 /** Describes the progress of a line, and where its units come from if there is a choice. @param {Line} line @param {Locations} locations */
-function notesOf({ allocations, backordered, fulfilled, returned }, locations) {
+function notesOf(line, locations) {
+  const { allocations, backordered, fulfilled, returned } = line;
   const sources = allocations.map(
     ({ quantity, location }) =>
       `${number(quantity)} from ${nameOf(locations, location)}`,
   );
   return [
+    orderedAs(line),
     ...(sellable(locations).length > 1 ? sources : []),
     backordered > 0 && `${number(backordered)} backordered`,
     fulfilled > 0 && `${number(fulfilled)} shipped`,

@@ -96,10 +96,7 @@ export function edit({ id, name, role, group }) {
     field("Name", input("name", { required: true, value: name })),
     field(
       "Role",
-      // A role from a later release needs an option too, or saving would replace it.
-      select("role", { ...ROLES, [role]: ROLES[role] ?? role }, role, {
-        disabled: Boolean(group),
-      }),
+      select("role", ROLES, role, { disabled: Boolean(group) }),
       group
         ? `It follows their group “${group}” at the identity provider.`
         : "A new role signs them out. If they have not accepted their invitation yet, they need a new one.",

@@ -1,5 +1,5 @@
 // The shop's own settings at `#/settings/shop`.
-import { api, can, unlessMissing } from "../../lib/api.js";
+import { api, can } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 import { plural } from "../../lib/format.js";
 import { field, formDialog, input, select } from "../../lib/forms.js";
@@ -91,7 +91,7 @@ export function shopSettings(view) {
         api.get("/v1/products", { query: { limit: 1 }, signal }),
         can("stock:read") && api.get("/v1/stock-settings", { signal }),
         can("stock:read")
-          ? unlessMissing(api.get("/v1/reports/settings", { signal }))
+          ? api.get("/v1/reports/settings", { signal })
           : undefined,
         loadShop(signal),
       ]);

@@ -60,7 +60,7 @@ export function replay({ name }) {
         required: true,
         value: local(Date.now() - 3_600_000),
       }),
-      "In your time zone. Events are kept for one day, unless the server is configured otherwise.",
+      "In your time zone. Events are kept for a week, unless the server is configured otherwise.",
     ),
   );
 }

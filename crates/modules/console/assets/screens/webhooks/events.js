@@ -178,11 +178,7 @@ export function eventPicker(chosen) {
     const checked = groups
       .flatMap(({ boxes }) => boxes)
       .filter((box) => box.checked);
-    // A newer server may know more types than this page.
-    const types = [
-      ...checked.map((box) => box.value),
-      ...chosen.filter((type) => !(type in LABELS)),
-    ];
+    const types = checked.map((box) => box.value);
     if (types.length > 0) return types;
     throw new Problem(422, {
       errors: [{ pointer: "/types", message: "Select at least one event." }],

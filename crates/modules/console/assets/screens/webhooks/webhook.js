@@ -247,7 +247,7 @@ function failedEvents({ items, next_cursor }) {
   return card(
     {
       title: "Failed events",
-      subtitle: `They are retried for a day. “Retry now” sends all of them again.${more}`,
+      subtitle: `They are retried for a week. “Retry now” sends all of them again.${more}`,
     },
     table(FAILED_COLUMNS, items),
   );

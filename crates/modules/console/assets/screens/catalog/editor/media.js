@@ -1,5 +1,5 @@
 // The images of a product, and the choice of those that show a variant. Like every other change on the page, they wait for Save.
-import { api, can, send, unlessMissing } from "../../../lib/api.js";
+import { api, can, send } from "../../../lib/api.js";
 import { fill, h } from "../../../lib/dom.js";
 import { field, formDialog, input, select } from "../../../lib/forms.js";
 import { framed, thumbnail } from "../../../lib/thumbnail.js";
@@ -195,7 +195,7 @@ export async function pickPhotos(draft, row) {
   if (isChosen) draft.changed("rows");
 }
 
-/** Deletes, uploads, captions and orders the images of a product that was just saved. Returns a message for each step that has failed.
+/** Uploads, captions and orders the images of a product that was just saved. Returns a message for each step that has failed.
  * @param {Draft} draft @param {import("../product.js").Product} saved @param {string} actionKey */
 export async function savePhotos(draft, saved, actionKey) {
   /** @type {string[]} */
@@ -205,11 +205,6 @@ export async function savePhotos(draft, saved, actionKey) {
     step.catch((error) => failures.push(`${what}: ${explain(error)}`));
   const added = draft.photos.filter(({ id }) => !id);
 
-  for (const { id } of draft.removedImages)
-    await attempt(
-      "An image could not be deleted",
-      unlessMissing(api.delete("/v1/images/{id}", { path: { id }, actionKey })),
-    );
   for (const photo of draft.photos) {
     const { id, alt, file, image } = photo;
     if (!id)

@@ -1,6 +1,7 @@
 // The dates and the state of a product's sales. Each function is about the shop's own prices, unless it gets a market's key.
 import { fill, h } from "../../../lib/dom.js";
-import { dateInput } from "../../../lib/forms.js";
+import { money } from "../../../lib/format.js";
+import { dateInput, formDialog } from "../../../lib/forms.js";
 import { notice } from "../../../lib/ui.js";
 import { someOf, variantName } from "../product.js";
 import { describeSale, explainNoReduction, isNoReduction } from "../sale.js";
@@ -77,5 +78,31 @@ export function savedSales(product, market) {
   return (
     lines.length > 0 &&
     h("p", { class: "muted" }, `Saved sale – ${someOf(lines, 3)}`)
+  );
+}
+
+/** Asks whether a future or past sale may end the running one. @param {import("../../../lib/api.js").Problem} refusal */
+export function mayEndSales({ details }) {
+  const { prices } = /** @type {{ prices: Schemas["RaisedPrice"][] }} */ (
+    details
+  );
+  const rises = prices.map(
+    ({ sku, market, currency, before, after }) =>
+      `${market ? `${sku} in ${market}` : sku} from ${money(before.decimal, currency)} to ${money(after.decimal, currency)}`,
+  );
+  return formDialog(
+    {
+      title: "End the running sale?",
+      action: "End it and save",
+      danger: true,
+      submit() {},
+    },
+    h(
+      "p",
+      {},
+      "A variant has only one sale, and the new dates do not include the present. ",
+      `Prices rise at once: ${someOf(rises, 3)}. `,
+      "To keep today’s sale, cancel and check the dates, or schedule the next one when it has ended.",
+    ),
   );
 }

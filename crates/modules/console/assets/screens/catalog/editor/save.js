@@ -13,6 +13,7 @@ import {
 import { mayOverwrite } from "./conflict.js";
 import { cellLabel, inMarket, parseCell } from "./draft.js";
 import { toRequest } from "./request.js";
+import { mayEndSales } from "./sales.js";
 import { hasVariants } from "./variants.js";
 
 /** @typedef {import("./draft.js").Draft} Draft */
@@ -60,13 +61,14 @@ export function saver(draft, editors, reveal) {
   }
 
   /** @param {Product | undefined} current The version to change. @param {Request} request @param {string} actionKey
-   * @returns {Promise<Product | undefined>} */
-  async function send(current, request, actionKey) {
+   * @param {true} [force] Confirms the end of a running sale. @returns {Promise<Product | undefined>} */
+  async function send(current, request, actionKey, force) {
     const { body, entries } = bodyOf(draft, current, request);
     try {
       if (!current) return await api.post("/v1/products", { body, actionKey });
       return await api.patch("/v1/products/{product}", {
         path: { product: current.id },
+        query: { force },
         body,
         ifMatch: etagOf(current),
         actionKey,
@@ -75,12 +77,12 @@ export function saver(draft, editors, reveal) {
       if (!(error instanceof Problem)) throw error;
       isUnknown ||=
         error.status === 0 || error.status === 408 || error.status >= 500;
-      const lacksVariant = error.errors.some(({ pointer }) =>
-        /^\/(variants\/\d+\/id|remove_variants\/\d+)$/.test(pointer),
+      const lacksPart = error.errors.some(({ pointer }) =>
+        /^\/(variants\/\d+\/id|remove_(variants|images)\/\d+)$/.test(pointer),
       );
       if (
         draft.stored &&
-        (error.status === 412 || error.status === 404 || lacksVariant)
+        (error.status === 412 || error.status === 404 || lacksPart)
       ) {
         const latest = await reload(draft.stored);
         // Otherwise the same request would fail again.
@@ -89,6 +91,10 @@ export function saver(draft, editors, reveal) {
           ? send(latest, request, actionKey)
           : undefined;
       }
+      if (error.kind === "sale-running")
+        return (await mayEndSales(error))
+          ? send(current, request, actionKey, true)
+          : undefined;
       const mistakes = mistakesOf(error, draft, entries, isUnknown);
       const isProposalTaken =
         error.kind === "sku-taken" && !mistakes[0].row?.hasOwnSku;
@@ -105,9 +111,8 @@ export function saver(draft, editors, reveal) {
   return async function save(actionKey) {
     const request = toRequest(draft, editors);
     if (request.mistakes.length > 0) throw invalid(request.mistakes);
-    return (await mayRemove(draft))
-      ? send(draft.stored, request, actionKey)
-      : undefined;
+    if (!(await mayRemove(draft))) return undefined;
+    return send(draft.stored, request, actionKey);
   };
 }
 
@@ -129,9 +134,13 @@ export function bodyOf(draft, current, request) {
   const removed = removedOf(draft)
     .map(({ id }) => id)
     .filter((id) => versions.has(id));
+  const images = draft.removedImages
+    .map(({ id }) => id)
+    .filter((id) => current?.images.some((image) => image.id === id));
   const body = { ...request.patch };
   if (variants.length > 0) body.variants = variants;
   if (removed.length > 0) body.remove_variants = removed;
+  if (images.length > 0) body.remove_images = images;
   // The server refuses the amounts if the shop has got another currency since the form was opened.
   if (!current) body.currency = shop.currency;
   return { body, entries };

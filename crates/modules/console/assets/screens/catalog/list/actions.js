@@ -157,6 +157,8 @@ export const actions = (tree) => [
       type: "start_sale",
       basis_points: percentageIn(values, "value", 100),
       ...datesIn(values),
+      // The preview then shows each price that would rise, and leaves its product out.
+      force: true,
       market: marketIn(values),
     }),
   },
