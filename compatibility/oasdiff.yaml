@@ -1,4 +1,4 @@
-# Settings for `cargo xtask breaking`. They follow docs/compatibility.md.
+# Settings for `cargo xtask breaking`. They follow docs/upgrades.md.
 fail-on: WARN
 flatten-allof: true
 # These routes are not stable yet.

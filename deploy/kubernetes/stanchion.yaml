@@ -5,6 +5,14 @@
 #   kubectl create secret generic stanchion --from-file=database-url --from-file=auth-secret
 #   kubectl apply --filename deploy/kubernetes/stanchion.yaml
 #
+# To upgrade to a release with migrations: stop, back up, and then apply this file with the new images, which migrates and starts.
+#
+#   kubectl scale deployment stanchion stanchion-worker --replicas 0
+#   kubectl wait pod --selector 'app.kubernetes.io/name=stanchion,app.kubernetes.io/component in (server,worker)' --for delete --timeout 2m
+#   kubectl create job before-upgrade --from cronjob/stanchion-backup
+#   kubectl wait job/before-upgrade --for condition=complete --timeout 12h && kubectl delete job before-upgrade
+#   kubectl apply --filename deploy/kubernetes/stanchion.yaml
+#
 # If the database has a private certificate authority, as on RDS or with most PostgreSQL operators, add `--from-file=ca.pem` to the secret,
 # and `&sslrootcert=/etc/stanchion/ca.pem` to the URL. docs/deployment.md has the settings for Redis, brokers and S3.
 #
@@ -50,7 +58,7 @@ spec:
   replicas: 2
   selector:
     matchLabels: {app.kubernetes.io/name: stanchion, app.kubernetes.io/component: server}
-  # A new server must be ready before an old one stops.
+  # With an unchanged schema, a new server must be ready before an old one stops.
   strategy:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   template:
@@ -75,7 +83,7 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {app.kubernetes.io/name: stanchion, app.kubernetes.io/component: server}
-      # Several pods can migrate at the same time, and old servers run on the new schema.
+      # Several pods can migrate at the same time. While a pod with an older schema runs, they refuse and name it, and the old pods keep serving.
       initContainers:
         - name: migrate
           image: &image registry.example/stanchion:0.4.0 # REPLACE

@@ -5,7 +5,7 @@
 //! * `objects/KEY`: each object that the database refers to.
 //! * `database.sqlite`: all tables, and size and checksum of each object. It is a SQLite file also
 //!   for a PostgreSQL database. Therefore both databases can be restored from it, and the usual
-//!   migrations upgrade old backups. Tables and columns of a newer release are included.
+//!   migrations upgrade old backups.
 //! * `manifest.json`: size and checksum of `database.sqlite`, its schema, and the release that
 //!   wrote it. It is written last, so that an interrupted backup has none. A local backup is in a
 //!   temporary directory until then.
@@ -14,6 +14,7 @@
 
 mod copy_sqlite;
 mod error;
+pub(crate) mod feed;
 mod file;
 pub(crate) mod last;
 mod objects;
@@ -22,9 +23,9 @@ mod restore;
 mod schema;
 mod tables;
 mod transfer;
-mod versions;
 mod write_postgres;
 
+use std::collections::BTreeMap;
 use std::fs::{File, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path as FilePath, PathBuf};
@@ -34,6 +35,7 @@ use object_store::{ObjectStoreExt as _, PutPayload};
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 use stanchion_kernel::{Timestamp, temporary};
+use stanchion_store::feed::ClientPosition;
 use stanchion_store::objects::{Objects, Pause, place};
 use stanchion_store::{Backend, MigrationHistory, Migrations, Release, Store, StoreError};
 use tempfile::TempDir;
@@ -42,7 +44,6 @@ pub use error::ArchiveError;
 pub use restore::Target;
 pub(crate) use schema::SCHEMA;
 pub use transfer::Digest;
-use versions::Versions;
 
 /// Name of the SQLite file in a backup.
 const DATABASE: &str = "database.sqlite";
@@ -52,6 +53,12 @@ const OBJECTS: &str = "objects";
 const LOCATION: &str = "the backup location";
 /// Version of the format.
 const FORMAT: u32 = 1;
+
+/// Number of applied migrations of each crate. A number means the same tables in both databases.
+type Versions = BTreeMap<String, i64>;
+
+/// Name and position of each webhook.
+pub type Positions = Vec<(String, ClientPosition)>;
 
 /// Tables of an application, and their differences between SQLite and PostgreSQL.
 #[derive(Clone, Copy, Debug)]
@@ -68,6 +75,9 @@ pub struct Schema {
     /// key. These objects were damaged before the backup. They are treated as missing, so that a
     /// restore never replaces an intact copy with them.
     pub damaged_objects: &'static str,
+    /// Reads from a backup's file who follows the change feed. The backup keeps their unread
+    /// entries.
+    pub positions: fn(&Connection) -> Result<Positions, StoreError>,
 }
 
 /// Progress of a backup or a restore.
@@ -77,9 +87,6 @@ pub enum Event {
     Objects(Counts),
     /// An object that is missing or damaged.
     Missing(String),
-    /// A column `TABLE.COLUMN` of the backup that is not restored, because this binary does not
-    /// know it.
-    Unknown(String),
 }
 
 /// Number of objects and of their bytes.
@@ -274,11 +281,14 @@ impl NewArchive {
     ) -> Result<Manifest, ArchiveError> {
         let created_at = store.clock().now();
         let path = self.directory.path().join(DATABASE);
-        let versions = versions::read(store).await?;
         let migrations = store.migration_history(schema.migrations).await?;
+        migrations
+            .check(schema.migrations)
+            .map_err(StoreError::from)?;
+        let versions = migrations.versions();
         let database = file::create_backup(&path, schema, &versions)?;
         let database = snapshot(store, schema, database).await?;
-        if versions::read(store).await? != versions {
+        if store.migration_history(schema.migrations).await?.versions() != versions {
             return Err(ArchiveError::Migrated);
         }
         let backup = &self.archive.place;

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use stanchion_guard::REGISTRY;
 use stanchion_store::{Backend, Store, StoreConfig, StoreError, Upgrade};
 use tempfile::TempDir;
 
@@ -53,7 +54,7 @@ pub(crate) async fn open_unchanged(session: &Session) -> anyhow::Result<Store> {
         }) => {}
         checked => checked?,
     }
-    store.ready().await?;
+    store.ready_without_feed().await?;
     Ok(store)
 }
 
@@ -108,7 +109,7 @@ async fn prepare(session: &Session, store: Store) -> anyhow::Result<Store> {
         Backend::Postgres(_) => session.config.database.auto_migrate,
     };
     if migrates {
-        let Upgrade { applied, copy } = store.upgrade(&MIGRATIONS).await?;
+        let Upgrade { applied, copy } = upgrade(&store).await?;
         if applied > 0 {
             tracing::info!(applied, "migrated the schema");
         }
@@ -118,9 +119,22 @@ async fn prepare(session: &Session, store: Store) -> anyhow::Result<Store> {
     } else {
         store.check_schema(&MIGRATIONS).await?;
     }
-    store.warn_of_newer_schema(&MIGRATIONS).await?;
+    stanchion_events::pause_if_copied(&store, &session.ids).await?;
     store.ready().await?;
     Ok(store)
+}
+
+/// Applies the missing migrations, unless a process of an earlier release is running.
+pub(crate) async fn upgrade(store: &Store) -> Result<Upgrade, StoreError> {
+    let upgrade = store.upgrade(&MIGRATIONS, REGISTRY).await?;
+    // Otherwise the first new server would not be ready while it waits for the stopped ones to
+    // answer the searches.
+    if upgrade.applied > 0
+        && let Err(error) = store.clear_heartbeats().await
+    {
+        tracing::warn!(%error, "the stopped servers count as running for a few more seconds");
+    }
+    Ok(upgrade)
 }
 
 pub(crate) fn describe_copy(copy: &Path) -> String {

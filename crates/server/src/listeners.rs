@@ -57,8 +57,7 @@ impl Listening {
         };
         let envoy = match limiter.envoy_listen {
             Some(address) => {
-                let rules =
-                    Rules::new(limiter.envoy_rules.clone())?.with_ipv6_prefix(limiter.ipv6_prefix);
+                let rules = limiter.rules()?;
                 let listener = Listener::bind(address, &plain).await?;
                 Some((listener.announce(draining.clone()), rules))
             }

@@ -154,7 +154,7 @@ impl Modules {
         };
         let shop = Shop::open(host, settings)?;
         let storefront = Storefront::open(&shop)?;
-        let images = Images::open(&shop, &storefront.cache, &jobs)?;
+        let images = Images::open(&shop, &storefront.cache, &jobs).await?;
         let inventory = Inventory::new(&shop);
         let merchant = Merchant::new(&shop, &storefront.cache);
         let limits = LimitsApi::open(host, &config.limiter, startup.local_buckets).await?;

@@ -217,6 +217,17 @@ impl Postgres {
         self.command("start").await;
     }
 
+    /// Moves the databases to a new cluster with `pg_upgrade`, and starts it on the same port.
+    ///
+    /// # Panics
+    /// If the server is not running, or its log segments do not have the default size.
+    pub async fn upgrade(&self) {
+        let wal_segment_mb = PostgresOptions::default().wal_segment_mb;
+        self.stop().await;
+        self.command(&format!("upgrade {wal_segment_mb}")).await;
+        self.start_again().await;
+    }
+
     /// Pauses all processes of the server. Connections stay open without responses.
     ///
     /// # Panics

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::{ApiClient, Process, Running};
+use crate::{ApiClient, Fetch as _, Process, Running, http_client};
 
 /// Timeout for each step. It only ends a test that hangs, so it is long enough for 16 tests at once
 /// on two busy cores.
@@ -86,6 +86,20 @@ impl Server {
         let mut words = line.split_whitespace();
         let key = words.find(|word| word.starts_with("stn_"));
         key.expect("a key").to_owned()
+    }
+
+    /// Returns the metrics, from their own listener or else from the API's port with the client's
+    /// API key.
+    ///
+    /// # Panics
+    /// If the request fails.
+    pub async fn scrape(&self) -> String {
+        let line = self.logs("  metrics    ").await;
+        let url = line.split_whitespace().nth(1).expect("a URL");
+        let request = http_client().get(url).bearer_auth(&self.key);
+        let response = request.fetch().await;
+        assert_eq!(response.status(), 200, "{url}");
+        response.text().await.expect("a body")
     }
 
     /// Waits for a line of output that contains `text`, and returns it.

@@ -32,6 +32,11 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
         .arg(format!("-max_total_time={}", options.seconds))
         // Sanitizer flags are unstable, but the installed toolchain is a stable one.
         .env("RUSTC_BOOTSTRAP", "1");
+    if options.target == "description" {
+        command.args(["-dict=dev/fuzz/description.dict", "-max_len=256"]);
+        // The instrumentation takes several times the memory and the time of a release.
+        command.args(["-malloc_limit_mb=50", "-rss_limit_mb=600", "-timeout=10"]);
+    }
     shell::run(&mut command)
 }
 

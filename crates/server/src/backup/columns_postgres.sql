@@ -1,5 +1,5 @@
--- Columns with the types of their values: a domain has the type of its base. Crates of a newer
--- release are included. Generated columns are left out, as SQLite does in `table_info`.
+-- Columns with the types of their values: a domain has the type of its base. Generated columns
+-- are left out, as SQLite does in `table_info`.
 SELECT n.nspname::text, c.relname::text, a.attname::text, coalesce(nullif(t.typbasetype, 0), t.oid)::regtype::text
 FROM pg_attribute AS a
 JOIN pg_class AS c ON c.oid = a.attrelid

@@ -8,7 +8,8 @@ use rusqlite::{Connection, OptionalExtension as _};
 use stanchion_store::StoreError;
 use stanchion_store::objects::ObjectKey;
 
-use super::tables::{Table, add_column, has, lacking, list, quoted, tables};
+use super::feed::{self, Cursor};
+use super::tables::{Table, has, lacking, list, quoted, tables};
 use super::{Schema, file};
 
 const ATTACH: &str = "ATTACH DATABASE ?1 AS source";
@@ -29,23 +30,31 @@ pub(super) fn back_up(
     database.execute(ATTACH, [source.display().to_string()])?;
     let snapshot = database.unchecked_transaction()?;
     let found = tables(&snapshot, "source", schema)?;
-    for (table, column) in lacking(&tables(&snapshot, "main", schema)?, &found, schema) {
-        add_column(&snapshot, table, column, "ANY")?;
+    let known = check_columns(&snapshot, &found, schema)?;
+    let (feed, others): (Vec<_>, Vec<_>) =
+        known.iter().partition(|table| table.name == feed::TABLE);
+    for table in others {
+        copy_rows(&snapshot, table, &found, "")?;
     }
-    copy_rows(&snapshot, &found, schema)?;
+    for cursor in Cursor::all(&snapshot, schema)? {
+        let first_unread = cursor.position.first_unread_sqlite(&snapshot)?;
+        cursor.record(&snapshot, first_unread)?;
+    }
+    if let (Some(feed), Some(first)) = (feed.first(), feed::first_unread(&snapshot)?) {
+        copy_rows(&snapshot, feed, &found, &format!("WHERE seq >= {first}"))?;
+    }
     snapshot.commit()?;
     database.execute_batch(DETACH)?;
     Ok(database)
 }
 
 /// Copies the rows of a backup to `database`, whose constraints check them. `source` is untrusted:
-/// no name and no SQL of it is part of a statement. Then migrates `database`, and returns the
-/// columns that it does not have, as `TABLE.COLUMN`.
+/// no name and no SQL of it is part of a statement. Then migrates `database`.
 pub(super) fn restore(
     database: &Connection,
     source: &Path,
     schema: &Schema,
-) -> Result<Vec<String>, StoreError> {
+) -> Result<(), StoreError> {
     database.set_db_config(DbConfig::SQLITE_DBCONFIG_TRUSTED_SCHEMA, false)?;
     database.pragma_update(None, "cell_size_check", true)?;
     database.execute(ATTACH, [source.display().to_string()])?;
@@ -53,11 +62,12 @@ pub(super) fn restore(
     reject(code.map(|(kind, name)| format!("it contains the {kind} `{name}`")))?;
     let known = tables(database, "main", schema)?;
     let found = tables(database, "source", schema)?;
-    let missing = lacking(&found, &known, schema);
-    reject(missing.map(|(table, column)| format!("`{table}.{column}` is missing")))?;
     let copy = database.unchecked_transaction()?;
-    copy_rows(&copy, &found, schema)?;
+    for table in check_columns(&copy, &found, schema)? {
+        copy_rows(&copy, &table, &found, "")?;
+    }
     copy.execute_batch(COPY_OBJECTS)?;
+    feed::copy_cursors(&copy)?;
     copy.commit()?;
     database.execute_batch(DETACH)?;
     check_references(database)?;
@@ -69,9 +79,7 @@ pub(super) fn restore(
         lacking(&known, &found, schema)
             .filter(|(table, column)| has(&migrated, table, column))
             .map(|(table, column)| format!("`{table}.{column}` is newer than the manifest says")),
-    )?;
-    let name = |(table, column)| format!("{table}.{column}");
-    Ok(lacking(&known, &found, schema).map(name).collect())
+    )
 }
 
 /// Fails with the first of the reasons, if there is one.
@@ -80,20 +88,34 @@ fn reject(reasons: impl IntoIterator<Item = String>) -> Result<(), StoreError> {
     first.map_or(Ok(()), |reason| Err(StoreError::Corrupt(reason)))
 }
 
-/// Copies the columns that exist in both files. `found` are the tables of `source`.
-fn copy_rows(database: &Connection, found: &[Table], schema: &Schema) -> Result<(), StoreError> {
-    for table in tables(database, "main", schema)? {
-        let columns = table.columns.iter().map(|column| column.name.as_str());
-        let columns = list(columns.filter(|column| has(found, &table.name, column)));
-        if columns.is_empty() {
-            continue;
-        }
-        let table = quoted(&table.name);
-        // Migrations can add rows.
-        database.execute(&format!("DELETE FROM main.{table}"), [])?;
-        let copy = COPY.replace("{table}", &table);
-        database.execute(&copy.replace("{columns}", &columns), [])?;
-    }
+/// Returns the tables of `database`, whose columns `source` must have too. `found` are its tables.
+fn check_columns(
+    database: &Connection,
+    found: &[Table],
+    schema: &Schema,
+) -> Result<Vec<Table>, StoreError> {
+    let known = tables(database, "main", schema)?;
+    let missing = lacking(found, &known, schema);
+    reject(missing.map(|(table, column)| format!("`{table}.{column}` is missing")))?;
+    Ok(known)
+}
+
+/// Copies the rows of a table from `source`. `filter` is a `WHERE` clause, or empty.
+fn copy_rows(
+    database: &Connection,
+    table: &Table,
+    found: &[Table],
+    filter: &str,
+) -> Result<(), StoreError> {
+    let columns = table.columns.iter().map(|column| column.name.as_str());
+    let columns = list(columns.filter(|column| has(found, &table.name, column)));
+    let table = quoted(&table.name);
+    // Migrations can add rows.
+    database.execute(&format!("DELETE FROM main.{table}"), [])?;
+    let copy = COPY
+        .replace("{table}", &table)
+        .replace("{columns}", &columns);
+    database.execute(&format!("{copy} {filter}"), [])?;
     Ok(())
 }
 

@@ -23,15 +23,15 @@ pub enum ArchiveError {
     /// There is no complete backup at the location.
     #[error("there is no complete backup: `manifest.json` is missing")]
     NoManifest,
-    /// The backup has a format or a schema that only a newer release can restore.
+    /// The backup has a format that only a newer release can restore.
     #[error(
-        "the backup comes from Stanchion {release}, and {reason}: restore it with that release or a newer one"
+        "the backup comes from Stanchion {release}, and has the unknown format {format}: restore it with that release or a newer one"
     )]
     Newer {
         /// Release that can restore it.
         release: Release,
-        /// The obstacle for this binary.
-        reason: String,
+        /// Version of the format.
+        format: u32,
     },
     /// This binary can neither use nor migrate the backup's schema.
     #[error("the backup {0}")]
@@ -70,21 +70,14 @@ pub enum ArchiveError {
 
 impl ArchiveError {
     /// Converts an error of the copy of an untrusted file. Its text can contain names from that
-    /// file. `release` is the last one that migrated the original database.
-    pub(super) fn invalid(error: StoreError, release: Option<&Release>) -> Self {
-        let reason = match error {
+    /// file.
+    pub(super) fn invalid(error: StoreError) -> Self {
+        match error {
             StoreError::Corrupt(reason)
             | StoreError::Damaged(reason)
             | StoreError::Database(reason)
-            | StoreError::Duplicate(reason) => reason.replace(char::is_control, " "),
-            error => return error.into(),
-        };
-        match release {
-            Some(release) if release.numbers() > Release::current().numbers() => Self::Newer {
-                release: release.clone(),
-                reason,
-            },
-            _ => Self::Invalid(reason),
+            | StoreError::Duplicate(reason) => Self::Invalid(reason.replace(char::is_control, " ")),
+            error => error.into(),
         }
     }
 

@@ -7,15 +7,15 @@ use rusqlite::Connection;
 use stanchion_store::{Migrations, StoreError};
 
 use super::tables::quoted;
-use super::versions::Versions;
-use super::{ArchiveError, Event, Schema};
+use super::{ArchiveError, Event, Schema, Versions};
 
 const ARCHIVED_OBJECTS: &str = include_str!("archived_objects.sql");
+const ARCHIVED_CURSORS: &str = include_str!("archived_cursors.sql");
 const CODE: &str = include_str!("code.sql");
 const DROP: &str = "DROP {type} IF EXISTS main.{name}";
 
-/// Creates a file with the schema of `versions`, as far as this binary knows them. Only this
-/// process uses the file, and it is incomplete until [`close`], so that it needs no journal.
+/// Creates a file with the schema of `versions`. Only this process uses the file, and it is
+/// incomplete until [`close`], so that it needs no journal.
 pub(super) fn create(
     path: &Path,
     schema: &Schema,
@@ -32,11 +32,12 @@ pub(super) fn create(
         Migrations { sqlite, ..*set }.apply_to_file(&database)?;
     }
     database.execute_batch(ARCHIVED_OBJECTS)?;
+    database.execute_batch(ARCHIVED_CURSORS)?;
     Ok(database)
 }
 
-/// Like [`create`], for a new backup. It has no [`code`], and accepts values that only a newer
-/// release allows.
+/// Like [`create`], for a new backup. It has no [`code`], and checks no values, so that a damaged
+/// row cannot prevent the backup of all others.
 pub(super) fn create_backup(
     path: &Path,
     schema: &Schema,

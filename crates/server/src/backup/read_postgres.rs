@@ -6,12 +6,13 @@ use stanchion_store::postgres::{Executor, PgRow, query, script};
 use stanchion_store::{Postgres, StoreError};
 use tokio::sync::mpsc;
 
-use super::tables::{Kind, Pair, PairedColumn, add_column, compare, list, quoted, tables};
+use super::feed::{self, Cursor};
+use super::tables::{Kind, Pair, PairedColumn, compare, list, quoted, tables};
 use super::{Schema, blocking};
 
 const SNAPSHOT: &str = include_str!("snapshot_postgres.sql");
 const READ: &str =
-    "DECLARE archived NO SCROLL CURSOR FOR SELECT {values} FROM {table} ORDER BY {first}";
+    "DECLARE archived NO SCROLL CURSOR FOR SELECT {values} FROM {table} {filter} ORDER BY {first}";
 const FETCH: &str = "FETCH 256 FROM archived";
 const MICROSECONDS: &str = include_str!("microseconds_postgres.sql");
 const CLOSE: &str = "CLOSE archived";
@@ -28,39 +29,48 @@ pub(super) async fn copy(
     let mut snapshot = postgres.begin().await?;
     script(SNAPSHOT).execute(&mut snapshot).await?;
     snapshot.allow_long_work().await?;
-    let known = compare(tables(&database, "main", schema)?, &mut snapshot, schema).await?;
-    // Columns of a newer release get the names and types that its own backups have.
-    for ((table, column), (_, kind)) in known.only_postgres {
-        let (suffix, kind) = match kind.as_str() {
-            "timestamp with time zone" => ("_us", "INTEGER"),
-            "boolean" | "smallint" | "integer" | "bigint" => ("", "INTEGER"),
-            "uuid" | "bytea" => ("", "BLOB"),
-            _ => ("", "TEXT"),
-        };
-        add_column(&database, &table, &(column + suffix), kind)?;
-    }
-    // Columns that a newer release has removed stay empty.
     let all = compare(tables(&database, "main", schema)?, &mut snapshot, schema).await?;
+    if let Some((table, column)) = all.only_sqlite.first() {
+        return Err(StoreError::Corrupt(format!(
+            "`{table}.{column}` is missing"
+        )));
+    }
     database.execute_batch("BEGIN")?;
-    for pair in all.pairs {
-        database = copy_table(&mut snapshot, database, &pair).await?;
+    let (feed, others): (Vec<_>, Vec<_>) = all
+        .pairs
+        .iter()
+        .partition(|pair| pair.sqlite == feed::TABLE);
+    for pair in others {
+        database = copy_table(&mut snapshot, database, pair, "").await?;
+    }
+    let cursors = Cursor::all(&database, schema)?;
+    for cursor in cursors {
+        let first_unread = cursor.position.first_unread_postgres(&mut snapshot).await?;
+        cursor.record(&database, first_unread)?;
+    }
+    let first_unread = feed::first_unread(&database)?;
+    if let (Some(feed), Some(first)) = (feed.first(), first_unread) {
+        let filter = format!("WHERE seq >= {first}");
+        database = copy_table(&mut snapshot, database, feed, &filter).await?;
     }
     database.execute_batch("COMMIT")?;
     snapshot.rollback().await?;
     Ok(database)
 }
 
+/// Copies the rows of a table. `filter` is a `WHERE` clause, or empty.
 async fn copy_table(
     snapshot: &mut dyn Executor,
     database: Connection,
     pair: &Pair,
+    filter: &str,
 ) -> Result<Connection, StoreError> {
     let (rows, queue) = mpsc::channel(QUEUE);
     let delete = format!("DELETE FROM {}", quoted(&pair.sqlite));
     let write = write(pair);
     let written = blocking(move || insert(database, &delete, &write, queue));
     let read = async {
-        script(read(pair)).execute(&mut *snapshot).await?;
+        script(read(pair, filter)).execute(&mut *snapshot).await?;
         'pages: loop {
             // Each table has its own columns, so that the statement cannot be reused.
             let page = query(FETCH).unprepared();
@@ -104,11 +114,12 @@ fn insert(
 
 /// Statement that reads the rows with the types of SQLite. New rows of SQLite get their numbers in
 /// the order of the ids.
-fn read(pair: &Pair) -> String {
+fn read(pair: &Pair, filter: &str) -> String {
     let values: Vec<String> = pair.columns.iter().map(expression).collect();
     let first = pair.columns.iter().take(1);
     READ.replace("{values}", &values.join(", "))
         .replace("{table}", &pair.postgres)
+        .replace("{filter}", filter)
         .replace(
             "{first}",
             &list(first.map(|column| column.postgres.as_str())),

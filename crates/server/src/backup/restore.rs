@@ -18,7 +18,7 @@ use super::{
 };
 
 const NEW_INSTANCE: &str = "UPDATE stanchion_store_instance SET id = ?1";
-const REMOVE_OBJECTS: &str = "DROP TABLE archived_objects";
+const REMOVE_ARCHIVED: &str = "DROP TABLE archived_objects; DROP TABLE archived_cursors";
 /// Name of the untrusted copy of the database in the working directory.
 const FETCHED: &str = "fetched.sqlite";
 const MAX_MANIFEST_BYTES: u64 = 1 << 20;
@@ -107,7 +107,7 @@ impl Target {
         database.execute(NEW_INSTANCE, [self.ids.next().as_bytes()])?;
         match &self.database {
             Database::Sqlite(to) => {
-                database.execute_batch(REMOVE_OBJECTS)?;
+                database.execute_batch(REMOVE_ARCHIVED)?;
                 file::close(database, &path)?;
                 let to = unused(to.clone())?;
                 let moved = TempPath::try_from_path(path)?.persist_noclobber(&to);
@@ -155,8 +155,7 @@ impl Archive {
         let Header { format, release } = serde_json::from_slice(&text).map_err(damaged)?;
         let release = release.ok_or(ArchiveError::Incompatible(Incompatible::Unversioned))?;
         if format > FORMAT {
-            let reason = format!("has the unknown format {format}");
-            return Err(ArchiveError::Newer { release, reason });
+            return Err(ArchiveError::Newer { release, format });
         }
         serde_json::from_slice(&text).map_err(damaged)
     }
@@ -166,8 +165,8 @@ impl Archive {
     ///
     /// The backup is untrusted. Its rows are copied to a new file with the schema of this binary,
     /// which `prepare` can change or reject. The restored database has a new identity, and its
-    /// change feed is empty. Objects that exist in the target are read, and replaced if they differ
-    /// from the backup.
+    /// change feed has only the entries that were waiting. Objects that exist in the target are
+    /// read, and replaced if they differ from the backup.
     ///
     /// # Errors
     /// [`ArchiveError::Damaged`] or [`ArchiveError::Invalid`] for the database, the errors of
@@ -197,10 +196,7 @@ impl Archive {
         let temporary = WorkingDirectory::create(directory)?;
         let path = temporary.path().join(DATABASE);
         let loaded = self.load(&manifest, schema, &path).await;
-        let (database, unknown) = loaded.map_err(|error| error.in_directory(directory))?;
-        for column in unknown {
-            on_event(Event::Unknown(column));
-        }
+        let database = loaded.map_err(|error| error.in_directory(directory))?;
         prepare(&database)?;
         objects::forget_damaged(&database, schema, &mut manifest.counts)?;
         let objects = target.map(|target| &target.objects);
@@ -213,13 +209,12 @@ impl Archive {
     }
 
     /// Creates a file at `path` with the schema of the backup, copies the rows and migrates it.
-    /// Also returns the unknown columns.
     async fn load(
         &self,
         manifest: &Manifest,
         schema: &Schema,
         path: &FilePath,
-    ) -> Result<(Connection, Vec<String>), ArchiveError> {
+    ) -> Result<Connection, ArchiveError> {
         let damaged = || ArchiveError::Damaged(DATABASE.to_owned());
         let source = self.file(DATABASE).ok_or_else(damaged)?;
         let fetched = path.with_file_name(FETCHED);
@@ -230,11 +225,10 @@ impl Archive {
         let database = file::create(path, schema, &manifest.schema)?;
         let schema = *schema;
         let load = move || -> Result<_, StoreError> {
-            let unknown = copy_sqlite::restore(&database, &fetched, &schema)?;
+            copy_sqlite::restore(&database, &fetched, &schema)?;
             let _removed_with_its_directory = std::fs::remove_file(fetched);
-            Ok((database, unknown))
+            Ok(database)
         };
-        let loaded = blocking(load).await;
-        loaded.map_err(|error| ArchiveError::invalid(error, manifest.migrations.release()))
+        blocking(load).await.map_err(ArchiveError::invalid)
     }
 }

@@ -10,8 +10,6 @@ use super::Schema;
 
 const COLUMNS_SQLITE: &str = include_str!("columns_sqlite.sql");
 const COLUMNS_POSTGRES: &str = include_str!("columns_postgres.sql");
-const ADD_TABLE: &str = "CREATE TABLE main.{table} ({column}) STRICT";
-const ADD_COLUMN: &str = "ALTER TABLE main.{table} ADD COLUMN {column}";
 
 /// A table in SQLite.
 #[derive(Debug)]
@@ -80,23 +78,6 @@ pub(super) fn lacking<'a>(
     };
     let all = others.iter().flat_map(columns);
     all.filter(|(table, column)| !has(tables, table, column) && !is_excluded(schema, table, column))
-}
-
-/// Adds a column that this binary does not know to a backup, and its table if that is new too.
-pub(super) fn add_column(
-    database: &Connection,
-    table: &str,
-    column: &str,
-    kind: &str,
-) -> Result<(), StoreError> {
-    let add = if database.table_exists(Some("main"), table)? {
-        ADD_COLUMN
-    } else {
-        ADD_TABLE
-    };
-    let column = format!("{} {kind}", quoted(column));
-    let add = add.replace("{table}", &quoted(table));
-    Ok(database.execute_batch(&add.replace("{column}", &column))?)
 }
 
 /// Lists the tables that are part of a backup, in `main` or an attached database.

@@ -16,7 +16,9 @@ const BEGIN: &str = include_str!("begin_postgres.sql");
 const HAS_TABLES: &str = "SELECT to_regclass('stanchion_store.instance') IS NOT NULL";
 const IS_USED: &str = include_str!("is_used_postgres.sql");
 const READ: &str = "SELECT {values} FROM {table}";
-const WRITE: &str = "INSERT INTO {table} ({columns}) SELECT {values} FROM unnest({parameters}) AS restored ({names})";
+const WRITE: &str = "INSERT INTO {table} ({columns}) OVERRIDING SYSTEM VALUE
+    SELECT {values} FROM unnest({parameters}) AS restored ({names})";
+const CONTINUE_FEED: &str = include_str!("continue_feed_postgres.sql");
 const ANALYZE: &str = "ANALYZE {tables}";
 /// Largest number of rows in one statement.
 const MAX_ROWS: usize = 1_000;
@@ -54,6 +56,10 @@ pub(super) async fn copy(
     for pair in &all.pairs {
         database = copy_table(database, &mut tx, pair).await?;
     }
+    script(CONTINUE_FEED)
+        .execute(&mut tx)
+        .await
+        .map_err(StoreError::from)?;
     // Without statistics, the first statements would read whole tables.
     let tables: Vec<&str> = all.pairs.iter().map(|pair| &*pair.postgres).collect();
     let analyze = ANALYZE.replace("{tables}", &tables.join(", "));

@@ -1,12 +1,12 @@
 use std::process::ExitCode;
 
-use anyhow::ensure;
+use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use serde_json::json;
 use stanchion_catalog::Unreadable;
 use stanchion_kernel::settings::variables;
 use stanchion_store::Store;
-use stanchion_store::objects::{Objects, place};
+use stanchion_store::objects::{Objects, ObjectsError, place};
 
 use super::progress::Progress;
 use super::{Session, print, print_json, printable};
@@ -22,7 +22,7 @@ pub(super) const MAX_UNREADABLE: usize = 100;
 /// A backup can be restored to either kind of database, so `stanchion restore` can also move a shop
 /// from SQLite to PostgreSQL or back. If images are missing or damaged in `media.store`, the
 /// command prints them and exits with 1. It never migrates the schema, so it can back up a database
-/// from another release. Unreadable products are printed and kept in the backup.
+/// from an earlier release. Unreadable products are printed and kept in the backup.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion backup /backups/monday")]
 pub(crate) struct Arguments {
@@ -50,17 +50,19 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     let directory = session.config.media.create_directory()?;
     let archive = NewArchive::open(location, &variables, &directory)?;
     let store = database::open_unchanged(session).await?;
-    let images = session.config.media.store.reveal();
-    // Opening would create a missing directory, and running servers would then take their outage
-    // for deleted images.
-    if place::directory(images).is_some() && Objects::has_references(&store).await? {
-        Objects::probe(images, &variables).await?;
-    }
-    let objects = session.config.media.objects(&store)?;
+    check_image_store(session, &store, &variables).await?;
+    let objects = session.config.media.objects(&store).await?;
     let mut report = Report::start(session, arguments.json);
     let mut on_event = |event| report.show(event);
     let created = archive.create((&store, &objects), &SCHEMA, &mut on_event);
     let manifest = created.await?;
+    if manifest.missing > 0 && manifest.counts.objects == 0 {
+        eprintln!(
+            "note: `media.store` ({}) has none of the shop's images, so the backup has only the database; mount its volume or \
+             correct the setting, and back up again",
+            session.config.media.store
+        );
+    }
     if manifest.missing == 0
         && let Err(error) = last::record(&store, manifest.created_at).await
     {
@@ -78,9 +80,40 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     report.finish(&manifest, "backed up")
 }
 
+/// Fails if the shop has images and their store is missing, before the database is copied.
+async fn check_image_store(
+    session: &Session,
+    store: &Store,
+    variables: &[place::Setting],
+) -> anyhow::Result<()> {
+    if !Objects::has_references(store).await? {
+        return Ok(());
+    }
+    let url = &session.config.media.store;
+    let directory = place::directory(url.reveal());
+    match (Objects::probe(url.reveal(), variables).await, directory) {
+        (Err(ObjectsError::NoStore(_)), _) => {
+            // A relative path is easily used from the wrong directory.
+            let name = match directory {
+                Some(directory) => std::path::absolute(directory)?.display().to_string(),
+                None => url.to_string(),
+            };
+            bail!(
+                "no backup was made, because the shop has images and their store {name} does not exist: mount its volume, or set \
+                 `media.store` as on the servers; if the images are lost, create an empty store to back up only the database"
+            )
+        }
+        (Err(error), Some(_)) => Err(error).context("cannot read the images in `media.store`"),
+        // A bucket can refuse the probe, and still let us read the images.
+        _ => Ok(()),
+    }
+}
+
 /// Checks the products, unless the database has the schema of an older release.
 async fn find_unreadable(session: &Session, store: &Store) -> anyhow::Result<Vec<Unreadable>> {
-    store.check_schema(&MIGRATIONS).await?;
+    if !store.pending_migrations(&MIGRATIONS).await?.is_empty() {
+        bail!("this release checks them only after the migration");
+    }
     Ok(session
         .catalog(store)
         .find_unreadable(MAX_UNREADABLE)
@@ -111,10 +144,6 @@ impl Report {
             Event::Missing(key) => {
                 self.missing += 1;
                 self.print("missing", &key, "");
-            }
-            Event::Unknown(column) => {
-                let remark = " is not restored; use the release that added it to keep its data";
-                self.print("unknown", &column, remark);
             }
         }
     }

@@ -2,6 +2,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, bail};
 use clap::{Args, Subcommand};
+use reqwest::StatusCode;
 use serde_json::{Map, Value, json};
 use stanchion_kernel::Uuid;
 use stanchion_storefront::CatalogCache;
@@ -30,7 +31,7 @@ enum Action {
         /// Metrics URL; defaults to /metrics on the configured server
         #[arg(long)]
         url: Option<String>,
-        /// API key with the scope metrics:read, if the server requires one
+        /// API key with the scope metrics:read; not needed with `server.metrics_listen`
         #[arg(long, env = "STANCHION_KEY", hide_env_values = true)]
         key: Option<String>,
     },
@@ -83,8 +84,12 @@ async fn exposition(url: &str, is_own: bool, key: Option<String>) -> anyhow::Res
     }
     let response = request.send().await;
     let response = response.with_context(|| format!("no response from {url}"))?;
-    if !response.status().is_success() {
-        bail!("{url} returned {}", response.status());
+    let status = response.status();
+    if matches!(status, StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) {
+        bail!("{url} returned {status}: pass an API key with the scope metrics:read in `--key`");
+    }
+    if !status.is_success() {
+        bail!("{url} returned {status}");
     }
     Ok(response.text().await?)
 }

@@ -2,7 +2,6 @@
 
 mod failover;
 
-use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -128,9 +127,7 @@ async fn check_database(store: &Store, session: &Session) -> anyhow::Result<()> 
         }
         checked => checked?,
     }
-    let newer = store.describe_newer_schema(&MIGRATIONS).await?;
-    let schema = newer.as_deref().unwrap_or("the schema is up to date");
-    print(format_args!("# {schema}"))?;
+    print("# the schema is up to date")?;
     check_images(store, session).await?;
     if let Backend::Postgres(postgres) = store.backend() {
         store.check_writable().await?;
@@ -171,7 +168,9 @@ async fn check_media(session: &Session) -> anyhow::Result<()> {
         match result {
             Ok(Ok(())) => print(format_args!("# `{setting}` can be read"))?,
             Ok(Err(ObjectsError::NoStore(_))) if setting == "media.store" && is_new(url) => {
-                print("# the directory of `media.store` does not exist yet; `serve` creates it")?;
+                print(
+                    "# the directory of `media.store` does not exist yet; `serve` creates it for a shop without images",
+                )?;
             }
             Ok(Err(error)) => errors.push(format!("cannot open `{setting}`: {error}")),
             Err(_) => errors.push(format!("cannot open `{setting}`: timeout")),
@@ -184,17 +183,25 @@ async fn check_media(session: &Session) -> anyhow::Result<()> {
 /// Checks that `media.store` is the store with the images of this database.
 async fn check_images(store: &Store, session: &Session) -> anyhow::Result<()> {
     let media = &session.config.media;
-    if !is_new(media.store.reveal()) {
-        media.objects(store)?.check_content().await?;
-    } else if Objects::has_references(store).await? {
-        bail!(ObjectsError::OtherStore);
+    if is_new(media.store.reveal()) {
+        anyhow::ensure!(
+            !Objects::has_references(store).await?,
+            ObjectsError::OtherStore
+        );
+        return Ok(());
+    }
+    let objects = media.objects(store).await?;
+    objects.check_content().await?;
+    match objects.check_owner().await {
+        Err(error @ ObjectsError::NotOwner { .. }) => print(format_args!("# {error}"))?,
+        checked => checked?,
     }
     Ok(())
 }
 
 /// Whether the URL names a directory that `serve` would create.
 fn is_new(url: &str) -> bool {
-    place::directory(url).is_some_and(|directory| !Path::new(directory).exists())
+    place::missing_directory(url).is_some()
 }
 
 /// Connects to all brokers and webhooks. `serve` would start without them, but a wrong password
@@ -264,16 +271,14 @@ async fn durability(store: &Store) -> anyhow::Result<String> {
     })
 }
 
-/// Describes the durability of acknowledged writes with these settings of PostgreSQL.
+/// Describes the durability of acknowledged writes with these settings of PostgreSQL. The store
+/// commits with `on` where `commit` is `off`.
 fn describe(standbys: &str, commit: &str) -> String {
+    const LOCAL_ONLY: &str =
+        "acknowledged writes survive a crash, but the newest may be LOST in a failover";
     match (standbys.is_empty(), commit) {
-        (_, "off") => {
-            "acknowledged writes may be LOST in a crash: synchronous_commit is off".to_owned()
-        }
-        (true, _) | (false, "local") => format!(
-            "acknowledged writes survive a crash, but the newest may be LOST in a failover: \
-             synchronous_standby_names is {standbys:?}, synchronous_commit is {commit}"
-        ),
+        (true, _) => format!("{LOCAL_ONLY}: synchronous_standby_names is empty"),
+        (false, "local") => format!("{LOCAL_ONLY}: synchronous_commit is local"),
         (false, _) => format!(
             "acknowledged writes survive a failover to a synchronous standby: \
              synchronous_standby_names is {standbys:?}"
@@ -289,8 +294,8 @@ mod tests {
     fn only_synchronous_standbys_keep_writes_in_a_failover() {
         assert!(describe("", "on").contains("LOST in a failover"));
         assert!(describe("s1", "local").contains("LOST in a failover"));
-        assert!(describe("s1", "off").contains("LOST in a crash"));
-        for commit in ["on", "remote_write", "remote_apply"] {
+        assert!(describe("", "off").contains("survive a crash"));
+        for commit in ["off", "on", "remote_write", "remote_apply"] {
             assert!(describe("ANY 1 (s1, s2)", commit).contains("survive a failover"));
         }
     }

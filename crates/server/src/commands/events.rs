@@ -14,7 +14,8 @@ use crate::database;
 ///
 /// The command sets a switch in the database, and running servers pick it up within a second.
 /// During the pause, messages wait in the broker and events wait in the change feed. After a
-/// restore, or a pause longer than `feed.retention_seconds`, subscribers get `feed.gap` instead.
+/// pause longer than `feed.retention_seconds`, subscribers get `feed.gap` instead. A restored or
+/// copied database starts paused.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion events pause --source uploads")]
 pub(crate) struct Arguments {

@@ -72,6 +72,9 @@ pub(crate) struct Arguments {
     /// since it was exported
     #[arg(long)]
     set_stock: bool,
+    /// Let a future or past sale end a running one, which raises the price at once
+    #[arg(long)]
+    force: bool,
     /// Inventory CSV: name of the location in the file that corresponds to `default`
     #[arg(long, value_name = "NAME")]
     default_location: Option<String>,
@@ -138,6 +141,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
             dry_run: arguments.dry_run,
             complete: arguments.complete,
             withdraw: arguments.withdraw,
+            force: arguments.force,
         },
     };
     // A wrong file or option must not leave a new database.

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use stanchion_kernel::Uuid;
 use stanchion_store::Store;
 use stanchion_web::auth::{ApiKey, NameSet, Scope};
-use stanchion_web::keys::{KeyRecord, Keys, NewKey};
+use stanchion_web::keys::{KeyRecord, Keys, NewKey, Revocation};
 
 use super::{Session, print, print_json, table};
 use crate::{database, secret};
@@ -63,6 +63,10 @@ enum Action {
         /// Also revoke the keys that it created, directly or through other keys
         #[arg(long)]
         descendants: bool,
+        /// Leave the keys that it created valid; if there are any, this or --descendants is
+        /// required
+        #[arg(long, conflicts_with = "descendants")]
+        keep_descendants: bool,
     },
     /// Switch the database to the configured `auth.secret` after the old one has leaked or been
     /// lost; then restart all servers and workers
@@ -116,8 +120,13 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         Action::AdoptSecret { revoke_keys } => {
             adopt_secret(&store, &keys, revoke_keys, arguments.json).await?;
         }
-        Action::Revoke { id, descendants } => {
-            revoke(&keys, id, descendants, arguments.json).await?;
+        Action::Revoke {
+            id,
+            descendants,
+            keep_descendants,
+        } => {
+            let choice = (descendants || keep_descendants).then_some(descendants);
+            revoke(&keys, id, choice, arguments.json).await?;
         }
     }
     Ok(ExitCode::SUCCESS)
@@ -139,12 +148,26 @@ async fn create(keys: &Keys, new: NewKey, json: bool) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn revoke(keys: &Keys, id: Uuid, descendants: bool, json: bool) -> anyhow::Result<()> {
-    let (revoked, valid) = if descendants {
-        (keys.revoke_with_descendants(id, None).await?, Vec::new())
-    } else {
-        let revoked = keys.revoke(id, None).await?;
-        (usize::from(revoked), keys.descendants(id).await?)
+async fn revoke(
+    keys: &Keys,
+    id: Uuid,
+    with_descendants: Option<bool>,
+    json: bool,
+) -> anyhow::Result<()> {
+    let (revoked, valid) = match keys.revoke_as_chosen(id, with_descendants, None).await? {
+        Revocation::Done {
+            revoked,
+            valid_descendants,
+        } => (revoked, valid_descendants),
+        Revocation::NeedsChoice(descendants) => {
+            if !json {
+                table::print(descendants.iter().map(row))?;
+            }
+            bail!(
+                "nothing was revoked, because key {id} has created other keys; add `--descendants` to revoke them too, \
+                 as after a leak, or `--keep-descendants` to keep them valid"
+            );
+        }
     };
     if revoked == 0 && valid.is_empty() {
         bail!("cannot revoke key {id}: it does not exist or is already revoked");

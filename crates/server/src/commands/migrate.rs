@@ -12,6 +12,9 @@ use crate::modules::MIGRATIONS;
 const UP_TO_DATE: &str = "the schema is up to date";
 
 /// Migrate the database schema, or create a missing SQLite database
+///
+/// Stop all servers and workers of the earlier release first, and make a backup. The command
+/// refuses while one of them is running. It applies all migrations or none.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: stanchion migrate --config stanchion.toml")]
 pub(crate) struct Arguments {
@@ -34,8 +37,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
 
 async fn migrate(arguments: &Arguments, session: &Session) -> anyhow::Result<()> {
     let store = database::connect(session, IfMissing::Create).await?;
-    let Upgrade { applied, copy } = store.upgrade(&MIGRATIONS).await?;
-    store.warn_of_newer_schema(&MIGRATIONS).await?;
+    let Upgrade { applied, copy } = database::upgrade(&store).await?;
     if arguments.json {
         let copy = copy.map(|path| path.display().to_string());
         print_json(&json!({ "applied": applied, "copy": copy }))?;
@@ -59,7 +61,7 @@ async fn list(arguments: &Arguments, session: &Session) -> anyhow::Result<()> {
         let describe = |migration: &PendingMigration| {
             json!({
                 "name": migration.to_string(),
-                "transactional": migration.step.is_transactional(),
+                "transactional": true,
             })
         };
         let pending: Vec<_> = pending.iter().map(describe).collect();
@@ -73,12 +75,7 @@ async fn list(arguments: &Arguments, session: &Session) -> anyhow::Result<()> {
         print(format_args!("would copy the database to {copy}"))?;
     }
     for migration in pending {
-        let remark = if migration.step.is_transactional() {
-            ""
-        } else {
-            " (outside a transaction)"
-        };
-        print(format_args!("would apply {migration}{remark}"))?;
+        print(format_args!("would apply {migration}"))?;
     }
     Ok(())
 }
@@ -102,7 +99,6 @@ async fn plan(session: &Session) -> anyhow::Result<(Vec<PendingMigration>, Optio
         connected => connected?,
     };
     let pending = store.pending_migrations(&MIGRATIONS).await?;
-    store.warn_of_newer_schema(&MIGRATIONS).await?;
     let copy = store.upgrade_copy_path().filter(|_| !pending.is_empty());
     Ok((pending, copy))
 }

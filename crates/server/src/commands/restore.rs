@@ -12,7 +12,7 @@ use stanchion_web::audit::{Action, Actor, Entry};
 
 use super::backup::{MAX_UNREADABLE, Report};
 use super::{Session, print_json, table};
-use crate::backup::{Archive, SCHEMA, Target};
+use crate::backup::{Archive, SCHEMA, Target, feed};
 use crate::database::{self, IfMissing};
 use crate::secret;
 use revived::{End, Revived};
@@ -67,6 +67,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         revived = revived::list_and_end(file, &arguments.end, id, now)?;
         secret::check_backup(file, configured.as_deref())?;
         audit_entry(backed_up_at, &arguments.end).record_offline(file, now)?;
+        feed::restore_cursors(file)?;
         Ok(stanchion_events::pause_restored(file, id, now)?)
     };
     let mut report = Report::start(session, arguments.json);
@@ -160,7 +161,7 @@ fn print_revived(revived: &[Revived], arguments: &Arguments) -> anyhow::Result<(
 async fn claim_images(session: &Session) -> anyhow::Result<()> {
     let store = database::open(session).await?;
     if session.config.media.collect {
-        let objects = session.config.media.objects(&store)?;
+        let objects = session.config.media.objects(&store).await?;
         let claimed = match objects.claim().await {
             // All images of the backup are missing.
             Err(ObjectsError::OtherStore) => {

@@ -257,8 +257,8 @@ fn greeting(
     let scheme = if listening.tls { "https" } else { "http" };
     let base = base_url(listening);
     let metrics = match listening.metrics_address {
-        Some(address) => format!("http://{address}"),
-        None => base.clone(),
+        Some(address) => format!("http://{address}/metrics"),
+        None => format!("{base}/metrics  (needs an API key)"),
     };
     // Browsers do not send a fragment, so that the key reaches no log.
     let sign_in = key.map(|key| format!("#key={key}")).unwrap_or_default();
@@ -272,7 +272,7 @@ fn greeting(
         .unwrap_or_default();
     let mut text = format!(
         "Stanchion {} listens on {scheme}://{}{console}{owner}\n  products   {base}/v1/products\n  docs       {base}/docs\n  \
-         metrics    {metrics}/metrics\n  database   {}",
+         metrics    {metrics}\n  database   {}",
         env!("CARGO_PKG_VERSION"),
         listening.address,
         session.config.database.url

@@ -123,8 +123,8 @@ async fn start(
     *opened = Some(host.clone());
     let jobs = JobsApi::new(&host, &config.jobs, job_kinds(), telemetry.adopt_job());
     let shop = Shop::open(&host, config.shop())?;
-    let images = Images::open(&shop, &CatalogCache::open(&shop)?, &jobs)?;
-    images.start_media().await?;
+    let images = Images::open(&shop, &CatalogCache::open(&shop)?, &jobs).await?;
+    images.start_media().await;
     observe_process(&host, telemetry.metrics(), config.directories());
     Ok((host, jobs, images))
 }

@@ -80,6 +80,9 @@ impl Draft {
     /// # Errors
     /// Returns all errors of all layers.
     pub fn finish(mut self) -> Result<Config, ConfigError> {
+        if let Some((value, _)) = self.settings.get_mut("limiter.limits") {
+            limits::complete_disabled(value);
+        }
         for (name, (value, origin)) in &self.settings {
             let errors = key(name).map(|key| errors_of(name, key, value));
             self.errors

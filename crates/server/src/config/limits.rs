@@ -1,6 +1,5 @@
 //! Validation of `[[limiter.limits]]` and `[[limiter.envoy_rules]]`.
 
-use stanchion_limiter::backend::MAX_CHECKS;
 use stanchion_limits_api::grpc::Rules;
 use stanchion_limits_api::{BackendWord, FallbackWord, LimitEntry};
 use stanchion_web::RouteKind;
@@ -13,6 +12,22 @@ const NAMES: &[&str] = &[
 ];
 /// Last part of the route `POST /v1/limits/check`, which is not a valid name.
 const RESERVED: &str = "check";
+
+/// Completes an entry that disables the built-in limit, so that it needs only `name` and `enabled`.
+pub(super) fn complete_disabled(limits: &mut toml::Value) {
+    let built_in = LimitEntry::built_in(BackendWord::default());
+    let entries = limits.as_array_mut().into_iter().flatten();
+    for entry in entries.filter_map(toml::Value::as_table_mut) {
+        if entry.get("name").and_then(toml::Value::as_str) == Some(&built_in.name)
+            && entry.get("enabled").and_then(toml::Value::as_bool) == Some(false)
+        {
+            let defaults = toml::Table::try_from(&built_in).expect("the built-in limit is TOML");
+            for key in ["rate", "burst", "per"] {
+                entry.entry(key).or_insert_with(|| defaults[key].clone());
+            }
+        }
+    }
+}
 
 /// Returns an error message for each problem of the limits, with the number and the name of the
 /// limit.
@@ -34,10 +49,6 @@ pub(super) fn limit_errors(tables: &[toml::Table]) -> Vec<String> {
             }
             Err(what) => errors.push(format!("{place}: {what}")),
         }
-    }
-    if entries.iter().filter(|entry| entry.is_in_front()).count() > MAX_CHECKS {
-        let error = format!("`limiter.limits`: at most {MAX_CHECKS} limits can apply to routes");
-        errors.push(error);
     }
     errors
 }
@@ -73,7 +84,7 @@ fn read(table: &toml::Table) -> Result<LimitEntry, String> {
 
 fn check(entry: &LimitEntry) -> Vec<String> {
     let mut found = Vec::new();
-    if let Err(error) = entry.limit(BackendWord::default()) {
+    if let Err(error) = entry.limit() {
         found.push(error.to_string());
     }
     if entry.name == RESERVED {

@@ -79,8 +79,6 @@ async fn only_the_allowed_routes_need_no_credentials() {
     assert_eq!(open, expected);
     let anonymous = with(|access| matches!(access, Access::AnonymousRead(_)));
     assert_eq!(anonymous, ANONYMOUS.map(str::to_owned).into());
-    let direct = with(|access| matches!(access, Access::KeyIfForwarded(_)));
-    assert_eq!(direct, ["GET /metrics".to_owned()].into());
     let without_scope = with(|access| access == Access::AnyKey);
     let own = [
         "DELETE /v1/session",
@@ -113,11 +111,7 @@ async fn all_other_routes_require_a_valid_key_with_the_scope() {
     {
         let name = format!("{} {}", route.method, route.path);
         let method: Method = route.method.parse().unwrap();
-        let request = || {
-            world
-                .request(method.clone(), &concrete(&route.path))
-                .header("via", "1.1 proxy")
-        };
+        let request = || world.request(method.clone(), &concrete(&route.path));
         let none = request().fetch().await;
         assert_eq!(none.status(), StatusCode::UNAUTHORIZED, "{name}");
         assert_eq!(
@@ -161,7 +155,7 @@ async fn all_other_routes_require_a_valid_key_with_the_scope() {
             [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&response.status());
         assert!(!refused, "{name} rejects a key with the scope");
     }
-    assert_eq!(checked, 157, "check the access of the new route");
+    assert_eq!(checked, 160, "check the access of the new route");
 }
 
 #[tokio::test]
@@ -226,8 +220,8 @@ async fn a_key_without_the_scope_can_read_everything_that_is_public() {
 }
 
 #[tokio::test]
-async fn metrics_require_a_key_on_a_public_address() {
-    let world = World::with_http(|http| http.listen = "0.0.0.0:8080".parse().unwrap()).await;
+async fn metrics_require_a_key_even_on_loopback() {
+    let world = World::start().await;
     problem(world.visit("/metrics").fetch().await, "unauthenticated").await;
     for (scope, expected) in [
         (Scope::Ops, StatusCode::FORBIDDEN),
@@ -237,25 +231,6 @@ async fn metrics_require_a_key_on_a_public_address() {
         let request = world.get_as(&key, "/metrics");
         assert_eq!(request.status().await, expected, "{scope}");
     }
-}
-
-#[tokio::test]
-async fn metrics_on_loopback_require_a_key_only_through_a_proxy() {
-    let world = World::start().await;
-    let key = world.key(&[Scope::MetricsRead]).await;
-    for (name, value) in [
-        ("x-forwarded-for", "127.0.0.1"),
-        ("x-forwarded-proto", "https"),
-        ("x-real-ip", "203.0.113.7"),
-        ("forwarded", "for=203.0.113.7"),
-        ("via", "1.1 proxy"),
-    ] {
-        let anonymous = world.visit("/metrics").header(name, value);
-        assert_eq!(anonymous.status().await, 401, "{name}");
-        let with_key = world.get_as(&key, "/metrics").header(name, value);
-        assert_eq!(with_key.status().await, 200, "{name}");
-    }
-    assert_eq!(world.visit("/metrics").status().await, 200);
 }
 
 on_both_databases! { a_revoked_key_is_rejected_immediately }

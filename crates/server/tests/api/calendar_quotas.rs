@@ -34,7 +34,7 @@ async fn drain(shop: &Shop, key: &str) -> usize {
 on_both_databases! {
     five_a_day_are_five_until_midnight
     a_changed_number_or_override_keeps_what_was_used
-    a_quota_is_shown_on_request_and_survives_being_sent_back
+    a_quota_is_always_shown_and_survives_being_sent_back
     an_invalid_quota_changes_nothing
     postpaid_costs_refunds_and_resets_count_toward_a_quota
     a_quota_can_protect_a_route
@@ -90,7 +90,7 @@ async fn a_changed_number_or_override_keeps_what_was_used(world: World) {
     assert_eq!(shop.get("/v1/limits/plan/bucket?key=ada").await["debt"], 3);
 }
 
-async fn a_quota_is_shown_on_request_and_survives_being_sent_back(world: World) {
+async fn a_quota_is_always_shown_and_survives_being_sent_back(world: World) {
     let shop = shop_for_limits(world).await;
     let bucket = json!({"rate": {"tokens": 1, "period_seconds": 60}, "burst": 5});
     shop.send(Method::PUT, PLAN, bucket).created().await;
@@ -101,7 +101,7 @@ async fn a_quota_is_shown_on_request_and_survives_being_sent_back(world: World) 
         .await;
     assert_eq!(stored["quota"], quota);
     let plain = shop.get(PLAN).await;
-    assert_eq!(plain.get("quota"), None);
+    assert_eq!(plain["quota"], quota);
     assert_eq!(
         plain["rate"],
         json!({"tokens": 10_000, "period_seconds": 2_592_000})
@@ -109,11 +109,10 @@ async fn a_quota_is_shown_on_request_and_survives_being_sent_back(world: World) 
     assert_eq!(plain["durable"], true);
     assert_eq!(shop.get("/v1/limits").await["items"][0], plain);
 
-    let edited = merged(plain, &json!({"burst": 20}));
-    assert_eq!(
-        shop.send(Method::PUT, PLAN, edited).ok().await.get("quota"),
-        None
-    );
+    let mut edited = merged(plain, &json!({"burst": 20}));
+    edited.as_object_mut().unwrap().remove("quota");
+    let saved = shop.send(Method::PUT, PLAN, edited).ok().await;
+    assert_eq!(saved["quota"], quota);
     let detailed = shop.get("/v1/limits/plan?details=true").await;
     assert_eq!(
         [&detailed["quota"], &detailed["rate"]["tokens"]],
@@ -123,11 +122,7 @@ async fn a_quota_is_shown_on_request_and_survives_being_sent_back(world: World) 
         shop.get("/v1/limits?details=true").await["items"][0],
         detailed
     );
-    // These routes have always ignored unknown parameters.
-    assert_eq!(
-        shop.get("/v1/limits/plan?details=true&cache=1").await,
-        detailed
-    );
+    assert_eq!(shop.get("/v1/limits/plan?details=false").await, detailed);
     shop.send(Method::PUT, PLAN, detailed).ok().await;
 }
 

@@ -166,7 +166,7 @@ async fn the_document_contains_the_access_of_every_route() {
         let security = operation["security"].as_array().unwrap();
         match route.access {
             Access::Open => assert!(security.is_empty()),
-            Access::AnonymousRead(_) | Access::Either(..) | Access::KeyIfForwarded(_) => {
+            Access::AnonymousRead(_) | Access::Either(..) => {
                 assert_eq!(security.len(), 2, "{name}");
             }
             Access::AnyKey => assert_eq!(security[0]["bearer"], serde_json::json!([])),

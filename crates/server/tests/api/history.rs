@@ -1,11 +1,13 @@
 //! The history, bulk changes and undo. These servers run no actions in the background, so each test
 //! decides when one continues.
 
-mod bulk;
+pub(crate) mod bulk;
 mod category_rules;
+mod cleared_stock;
 mod decisions;
 mod prior_prices;
 mod records;
+mod running;
 mod stock;
 mod undo;
 
@@ -71,6 +73,7 @@ impl Shop {
     }
 }
 
+/// Returns the request for an undo that leaves the stock as it is.
 pub(crate) fn undoing(action: &Value) -> Value {
-    json!({"operation": {"type": "undo", "action_id": action["id"]}})
+    json!({"operation": {"type": "undo", "action_id": action["id"], "stock": false}})
 }

@@ -37,7 +37,7 @@ fn bodies(document: &Value, schema: &Value) -> Vec<(Value, bool)> {
 }
 
 /// Adds the required fields to a product with a `stock`, which is read only if the rest is valid.
-fn completed(mut body: Value) -> Value {
+pub(crate) fn completed(mut body: Value) -> Value {
     let pointer = if body["variants"].is_array() {
         "/variants/0"
     } else {
@@ -85,7 +85,9 @@ async fn no_body_accepts_an_array_as_an_object_or_names_a_rust_type() {
                 let request = request.bearer_auth(&key).json(&body);
                 let text = request.read_text().await;
                 // A translator's row has a field that is called `field`.
-                let prose = text.replace(r#""pointer":"/items/0/field""#, "");
+                let prose = text
+                    .replace(r#""pointer":"/items/0/field""#, "")
+                    .replace("`id`, `field`, `locale`", "");
                 let mut words = prose.split(|c: char| !c.is_alphanumeric());
                 let is_foreign = words.any(|word| FOREIGN.split(' ').any(|other| other == word))
                     || text.contains("unknown variant");

@@ -1,7 +1,7 @@
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use stanchion_testkit::{
-    Fetch as _, Pending as _, assert_lacks, id_of, on_both_databases, problem,
+    Fetch as _, Pending as _, assert_contains, assert_lacks, id_of, on_both_databases, problem,
 };
 use stanchion_web::auth::Scope;
 
@@ -39,7 +39,7 @@ on_both_databases! {
     the_secret_of_a_key_is_returned_once_and_a_revoked_key_is_rejected
     a_key_creates_no_key_with_more_queues_or_limits
     a_new_key_expires_with_its_creator_and_shows_it
-    a_revocation_lists_or_revokes_the_descendants
+    a_revocation_must_choose_what_becomes_of_the_descendants
 }
 
 async fn the_secret_of_a_key_is_returned_once_and_a_revoked_key_is_rejected(world: World) {
@@ -116,7 +116,7 @@ async fn a_new_key_expires_with_its_creator_and_shows_it(world: World) {
     }
 }
 
-async fn a_revocation_lists_or_revokes_the_descendants(world: World) {
+async fn a_revocation_must_choose_what_becomes_of_the_descendants(world: World) {
     let admin = world.key(&[Scope::Ops]).await;
     let body = json!({"name": "family", "scopes": ["ops"]});
     let mut family = vec![make(&world, &admin, &body).created().await];
@@ -126,10 +126,20 @@ async fn a_revocation_lists_or_revokes_the_descendants(world: World) {
     let revoke = |query| revoke(&world, &admin, &family[0], query);
     let list = |key| world.get_as(secret(key), "/v1/keys").status();
     problem(revoke("?descendants=maybe").await, "bad-request").await;
-    let revoked = revoke("").ok().await;
-    let valid = revoked["valid_descendants"].as_array().unwrap().iter();
-    let valid: Vec<_> = valid.map(|key| &key["id"]).collect();
-    assert_eq!(valid, [&family[1]["id"], &family[2]["id"]]);
+    let lists_both = |response: &Value| {
+        let valid = response["valid_descendants"].as_array().unwrap().iter();
+        let valid: Vec<_> = valid.map(|key| &key["id"]).collect();
+        assert_eq!(valid, [&family[1]["id"], &family[2]["id"]]);
+    };
+    let refused = revoke("").refused(409, "key-has-descendants").await;
+    lists_both(&refused);
+    for choice in ["descendants=true", "descendants=false"] {
+        assert_contains(&refused["detail"].to_string(), choice);
+    }
+    assert_eq!(list(&family[0]).await, StatusCode::OK);
+
+    lists_both(&revoke("?descendants=false").ok().await);
+    assert_eq!(list(&family[0]).await, StatusCode::UNAUTHORIZED);
     assert_eq!(list(&family[2]).await, StatusCode::OK);
 
     let revoked = revoke("?descendants=true").await;

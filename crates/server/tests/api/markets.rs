@@ -6,6 +6,7 @@ mod editing;
 mod pages;
 mod past_prices;
 mod privacy;
+mod running_sales;
 mod search;
 mod settings;
 mod sheets;

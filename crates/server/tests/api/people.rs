@@ -1,5 +1,6 @@
 //! Staff accounts: invitations, roles and sessions.
 
+mod actions;
 mod attacks;
 mod invitations;
 mod oidc;
@@ -27,7 +28,7 @@ on_both_databases! {
     the_last_owner_stays_even_if_two_leave_at_once
     no_one_grants_more_than_they_have
     a_reset_shuts_out_a_thief_at_once_but_not_the_last_owner
-    a_role_from_a_later_release_is_listed_and_kept_but_grants_nothing
+    a_damaged_role_is_listed_and_kept_but_grants_nothing
     a_removed_owner_loses_their_links_and_their_keys_are_listed
 }
 
@@ -324,13 +325,10 @@ async fn no_mitigation_keeps_an_owner_from_signing_in_to_end_it() {
     assert!(end.status().await.is_success());
 }
 
-async fn a_role_from_a_later_release_is_listed_and_kept_but_grants_nothing(shop: Shop) {
+async fn a_damaged_role_is_listed_and_kept_but_grants_nothing(shop: Shop) {
     let world = &shop.world;
     shop.join("ed", "editor").await;
-    let update = Query::new(
-        "later_role",
-        "UPDATE stanchion_web.people SET role = 'buyer'",
-    );
+    let update = Query::new("damage", "UPDATE stanchion_web.people SET role = 'buyer'");
     update.execute(&world.store).await.unwrap();
     let ed = Browser::new(shop.sign_in("ed", PASSWORD).fetch().await).await;
     let current = shop

@@ -1,5 +1,7 @@
 //! No route ignores a precondition, and a checkout sells only the cart that it has seen.
 
+use std::collections::BTreeSet;
+
 use reqwest::{Method, RequestBuilder, Response};
 use serde_json::{Value, json};
 use stanchion_testkit::{
@@ -109,6 +111,7 @@ on_both_databases! {
     a_checkout_cannot_end_a_cart_that_another_tab_has_changed
     the_retry_of_a_conditional_change_succeeds
     a_conditional_change_is_decided_again_after_a_shortage
+    a_failed_precondition_leaves_the_idempotency_key_unused
 }
 
 #[tokio::test]
@@ -254,6 +257,59 @@ async fn the_retry_of_a_conditional_change_succeeds(mut resources: Resources) {
         }
     }
     assert_eq!(resources.units().await, json!([5, 3]));
+}
+
+async fn a_failed_precondition_leaves_the_idempotency_key_unused(mut resources: Resources) {
+    const STOCK: &str = "/v1/stock/{sku}";
+    const CART: &str = "/v1/reservations/{id}";
+    let transfer = json!({"from": "default", "to": "a", "quantity": 1});
+    let returned = merged(lines(1), &json!({"restock": false}));
+    let steps = [
+        ("POST", STOCK, "/adjustments", json!({"delta": 5})),
+        ("POST", STOCK, "/transfers", transfer),
+        ("PATCH", CART, "", lines(4)),
+        ("POST", CART, "/confirm", json!({})),
+        ("POST", CART, "/fulfill", lines(3)),
+        ("POST", CART, "/unfulfill", lines(1)),
+        ("POST", CART, "/returns", returned),
+        ("POST", CART, "/release", json!({})),
+        ("POST", CART, "/expire", json!({})),
+    ];
+    let mut tested = BTreeSet::new();
+    for (method, resource, action, body) in steps {
+        if action == "/expire" {
+            let cart = resources.request("POST", "/v1/reservations");
+            resources.cart = header(&cart.json(&lines(1)).fetch().await, "location");
+        }
+        let route = format!("{resource}{action}");
+        let send = |tag: &str| {
+            let request = resources.request(method, &route).header("if-match", tag);
+            request.header("idempotency-key", "1").json(&body).fetch()
+        };
+        problem(send(WRONG_TAG).await, "precondition-failed").await;
+        let before = resources.tag(resource).await;
+        assert_eq!(send(&before).await.status(), 200, "{route}");
+        let after = resources.tag(resource).await;
+        assert_ne!(after, before, "{route}");
+
+        // The success has used the idempotency key, whichever tag a retry has.
+        let retry = send(&before).await;
+        assert_eq!(retry.status(), 200, "{route}");
+        assert_eq!(header(&retry, "idempotent-replayed"), "true", "{route}");
+        problem(send(&after).await, "idempotency-key-reused").await;
+        assert_eq!(resources.tag(resource).await, after, "{route}");
+        tested.insert(format!("{method} {route}"));
+    }
+
+    let mut with_both_headers = BTreeSet::new();
+    for (method, route, operation) in resources.operations().await {
+        let parameters = operation["parameters"].as_array().into_iter().flatten();
+        let names: Vec<_> = parameters.map(|parameter| &parameter["name"]).collect();
+        if names.contains(&&json!("If-Match")) && names.contains(&&json!("Idempotency-Key")) {
+            with_both_headers.insert(format!("{method} {route}"));
+        }
+    }
+    assert_eq!(tested, with_both_headers);
 }
 
 async fn a_conditional_change_is_decided_again_after_a_shortage(resources: Resources) {

@@ -103,6 +103,7 @@ async fn a_different_price_starts_a_new_sale_on_every_route(world: World) {
         (Method::PUT, PAGE, nested, 1900),
     ] {
         for (price, expected) in [("1900", after_same_price), ("1000", 1000)] {
+            lamp.write(Method::PATCH, json!({"sale": null})).ok().await;
             lamp.write(Method::PATCH, ended.clone()).ok().await;
             let request = if method == Method::POST {
                 world.post_as(&lamp.key, path)

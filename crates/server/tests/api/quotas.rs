@@ -390,8 +390,14 @@ async fn a_limit_for_anonymous_callers_does_not_affect_others() {
     let known = world.get_as(&reader, "/v1/products").fetch().await;
     assert_eq!(known.status(), StatusCode::OK);
     assert!(!known.headers().contains_key("ratelimit"));
-    for path in ["/healthz", "/readyz", "/metrics", "/console/main.js"] {
-        let probe = world.visit(path).fetch().await;
+    let scraper = world.key(&[Scope::MetricsRead]).await;
+    let probes = ["/healthz", "/readyz", "/console/main.js"].map(|path| world.visit(path));
+    for probe in probes
+        .into_iter()
+        .chain([world.get_as(&scraper, "/metrics")])
+    {
+        let probe = probe.fetch().await;
+        let path = probe.url().path();
         assert_eq!(probe.status(), StatusCode::OK, "{path}");
         assert!(!probe.headers().contains_key("ratelimit"), "{path}");
     }
@@ -589,6 +595,27 @@ async fn a_mistaken_cost_is_bounded_and_can_be_undone() {
     let unmanageable = json!({"limit": "words", "key": "a\0b"});
     assert_eq!(server.check("", unmanageable).await.status(), 422);
     problem(get("none/bucket?key=a").await, "not-found").await;
+}
+
+#[tokio::test]
+async fn a_retry_with_another_api_key_charges_and_refunds_nothing() {
+    let server = LimitedServer::with_small("words").await;
+    let scopes = [Scope::LimitsAdmin, Scope::LimitsCheck];
+    let rotated = server.world.key(&scopes).await;
+    let charge = |n: u64| json!({"limit": "words", "key": "a", "cost": n, "postpaid": true});
+    for (path, body, debt) in [
+        ("check", charge(8), 5),
+        ("check", charge(1), 6),
+        ("words/bucket/refund?key=a", json!({"tokens": 2}), 4),
+    ] {
+        for api_key in [&server.admin, &rotated] {
+            let request = server.world.post_as(api_key, &format!("/v1/limits/{path}"));
+            let request = request.header("idempotency-key", "7").json(&body);
+            request.fetch().ok().await;
+            let bucket = server.call(Method::GET, "words/bucket?key=a").ok().await;
+            assert_eq!(bucket["debt"], debt, "{path} {body}");
+        }
+    }
 }
 
 #[tokio::test]

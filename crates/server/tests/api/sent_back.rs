@@ -1,16 +1,15 @@
-//! Responses that a client sends back, after a newer release has added a field to them.
+//! Responses that a client sends back with `PUT`, or as a line of an import.
 
 use std::collections::BTreeSet;
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use stanchion::modules::api;
-use stanchion_testkit::{Fetch as _, Pending as _, id_of};
+use stanchion_testkit::{Fetch as _, Pending as _, id_of, in_repository, problem};
 
 use crate::shop::Shop;
-use crate::world::{header, merged};
+use crate::world::merged;
 
-const IGNORED: &str = "ignored-fields";
 const PRODUCT: &str = "/v1/products/kit";
 
 /// The `PUT` routes whose body is never a response. All others must accept one.
@@ -28,7 +27,7 @@ const STRICT: [&str; 7] = [
     "/v1/webhooks/{name}",
 ];
 
-fn current_document() -> Value {
+pub(crate) fn current_document() -> Value {
     serde_json::from_str(&api(None).openapi()).unwrap()
 }
 
@@ -43,15 +42,21 @@ fn resources(document: &Value) -> Vec<&str> {
     resources
 }
 
-/// Returns the fields in the responses to a resource's `GET` and `PUT`, as in
-/// `/variants/*/sale/price`.
+/// Returns the fields in the responses to a resource's `GET` and `PUT`.
 fn response_fields(document: &Value, resource: &str) -> BTreeSet<String> {
     let mut fields = BTreeSet::new();
     for method in ["get", "put"] {
         let response = &document["paths"][resource][method]["responses"]["200"];
         let schema = &response["content"]["application/json"]["schema"];
-        add_fields(document, schema, "", &mut fields);
+        fields.extend(field_paths(document, schema));
     }
+    fields
+}
+
+/// Returns the fields of a schema at any depth, as in `/variants/0/markets/*/sale`.
+pub(crate) fn field_paths(document: &Value, schema: &Value) -> BTreeSet<String> {
+    let mut fields = BTreeSet::new();
+    add_fields(document, schema, "", &mut fields);
     fields
 }
 
@@ -60,9 +65,9 @@ fn add_fields(document: &Value, schema: &Value, path: &str, fields: &mut BTreeSe
         let target = document.pointer(&reference[1..]).unwrap();
         add_fields(document, target, path, fields);
     }
-    for keyword in ["items", "additionalProperties"] {
+    for (keyword, segment) in [("items", "0"), ("additionalProperties", "*")] {
         if let Some(item) = schema.get(keyword) {
-            add_fields(document, item, &format!("{path}/*"), fields);
+            add_fields(document, item, &format!("{path}/{segment}"), fields);
         }
     }
     for keyword in ["allOf", "anyOf", "oneOf"] {
@@ -75,6 +80,16 @@ fn add_fields(document: &Value, schema: &Value, path: &str, fields: &mut BTreeSe
         add_fields(document, field, &path, fields);
         fields.insert(path);
     }
+}
+
+/// Builds a body that has only `value`, at one of the [`field_paths`]. A map gets the key `fr`.
+pub(crate) fn nested(path: &str, value: Value) -> Value {
+    let segments = path[1..].rsplit('/');
+    segments.fold(value, |inner, segment| match segment {
+        "0" => json!([inner]),
+        "*" => json!({"fr": inner}),
+        name => json!({name: inner}),
+    })
 }
 
 /// Returns the JSON Pointers of all objects in a value.
@@ -141,19 +156,20 @@ fn example<'a>(resource: &'a str, variant_path: &'a str) -> (&'a str, Value) {
         "/v1/shop" => (resource, json!({"currency": "EUR"})),
         "/v1/stock-settings" => (resource, json!({"low_stock": 0})),
         "/v1/variants/{id}" => (variant_path, json!({"weight_grams": 700})),
-        _ => panic!("{resource} needs `accepts_response` and an example, or belongs in STRICT"),
+        _ => panic!("{resource} needs an example, or belongs in STRICT"),
     }
 }
 
-/// Saves a body, and returns the names of the ignored fields.
-async fn save(shop: &Shop, path: &str, body: &Value) -> Option<String> {
+async fn save(shop: &Shop, path: &str, body: &Value) {
     let response = shop.overwrite(Method::PUT, path).json(body).fetch().await;
     let status = response.status();
-    let has_ignored = response.headers().contains_key(IGNORED);
-    let ignored = has_ignored.then(|| header(&response, IGNORED));
     let text = response.text().await.unwrap();
     assert!(status.is_success(), "{path} {body}: {text}");
-    ignored
+}
+
+async fn assert_rejected(shop: &Shop, path: &str, body: &Value, pointer: &str) {
+    let request = shop.overwrite(Method::PUT, path).json(body);
+    request.fetch().invalid_at(pointer).await;
 }
 
 /// Imports one line, and returns the first line of the report.
@@ -165,21 +181,20 @@ async fn import_line(shop: &Shop, line: &Value) -> Value {
 }
 
 #[tokio::test]
-async fn every_response_that_is_sent_back_can_have_unknown_fields_at_any_depth() {
+async fn every_response_can_be_sent_back_but_not_with_an_unknown_field() {
     let shop = Shop::start().await;
     let variant_path = create_kit(&shop).await;
     let document = current_document();
     let mut checked = BTreeSet::new();
     for resource in resources(&document) {
         let (url, handwritten) = example(resource, &variant_path);
-        assert_eq!(save(&shop, url, &handwritten).await, None, "{url}");
+        save(&shop, url, &handwritten).await;
         let response = shop.get(url).await;
-        assert_eq!(save(&shop, url, &response).await, None, "{url}");
+        save(&shop, url, &response).await;
 
         let fields = response_fields(&document, resource);
         for pointer in objects(&response, "") {
-            let path = pointer.replace("/0", "/*");
-            let prefix = format!("{path}/");
+            let prefix = format!("{pointer}/");
             let is_map = fields
                 .iter()
                 .filter_map(|field| field.strip_prefix(&prefix))
@@ -187,77 +202,88 @@ async fn every_response_that_is_sent_back_can_have_unknown_fields_at_any_depth()
             if is_map {
                 continue;
             }
-            let newer = with_field(&shop.get(url).await, &pointer, "badge");
-            let ignored = save(&shop, url, &newer).await;
-            assert_eq!(ignored, Some(format!("{path}/badge")), "{url}");
-            for marker in ["market", "locale"] {
-                let view = with_field(&response, &pointer, marker);
-                let expected = format!("{pointer}/{marker}");
-                shop.overwrite(Method::PUT, url)
-                    .json(&view)
-                    .fetch()
-                    .invalid_at(&expected)
-                    .await;
+            for name in ["badge", "market", "locale"] {
+                // A `price` is accepted only as a whole.
+                let expected = match pointer.split_once("/price") {
+                    Some((variant, _)) => format!("{variant}/price"),
+                    None => format!("{pointer}/{name}"),
+                };
+                let edited = with_field(&response, &pointer, name);
+                assert_rejected(&shop, url, &edited, &expected).await;
             }
-            checked.insert(path);
+            checked.insert(pointer);
         }
         // Each save of a limit counts as a change.
         let revision = json!({"version": null, "updated_at": null});
         let saved = merged(shop.get(url).await, &revision);
-        assert_eq!(saved, merged(response.clone(), &revision), "{url}");
-
-        // The synonyms have only one field, so their body cannot be told from a response.
-        if handwritten != response {
-            let typo = with_field(&handwritten, "", "nmae");
-            shop.overwrite(Method::PUT, url)
-                .json(&typo)
-                .fetch()
-                .invalid_at("/nmae")
-                .await;
-        }
-        let headers = &document["paths"][resource]["put"]["responses"]["200"]["headers"];
-        assert!(headers.get("Ignored-Fields").is_some(), "{resource}");
+        assert_eq!(saved, merged(response, &revision), "{url}");
     }
-    for path in ["/rate", "/variants/*/price/compare_at", "/components/*"] {
-        assert!(checked.contains(path), "{path} is not in {checked:?}");
+    for pointer in [
+        "/rate",
+        "/variants/0/price/compare_at",
+        "/components/0",
+        "/breadcrumbs/0",
+    ] {
+        assert!(checked.contains(pointer), "{pointer} is not in {checked:?}");
+    }
+}
+
+/// Exports and saved responses outlive the release that has written them.
+#[tokio::test]
+async fn no_field_in_a_response_of_any_release_is_unknown() {
+    let shop = Shop::start().await;
+    let variant_path = create_kit(&shop).await;
+    save(&shop, "/v1/locales/fr", &json!({})).await;
+    save(&shop, "/v1/markets/fr", &json!({"currency": "EUR"})).await;
+    let mut documents = vec![current_document()];
+    for release in std::fs::read_dir(in_repository("compatibility/releases")).unwrap() {
+        let text = std::fs::read(release.unwrap().path().join("openapi.json")).unwrap();
+        documents.push(serde_json::from_slice(&text).unwrap());
+    }
+    for resource in resources(&documents[0]) {
+        let (url, handwritten) = example(resource, &variant_path);
+        save(&shop, url, &handwritten).await;
+        let fields: BTreeSet<String> = documents
+            .iter()
+            .flat_map(|document| response_fields(document, resource))
+            .collect();
+        for field in fields {
+            // Only a view for a locale has these, and it cannot be saved.
+            if resource == "/v1/products/{product}" && field.starts_with("/labels") {
+                continue;
+            }
+            let body = nested(&field, Value::Null);
+            let request = shop.overwrite(Method::PUT, url).json(&body);
+            let text = request.read_text().await;
+            assert!(!text.contains("is unknown"), "{url} {body}: {text}");
+        }
     }
 }
 
 #[tokio::test]
-async fn the_edits_in_a_page_with_unknown_fields_are_saved_or_rejected() {
+async fn the_edits_in_a_page_are_saved_or_rejected() {
     let shop = Shop::start().await;
     let variant_path = create_kit(&shop).await;
     let url = "/v1/products/lamp-lamp";
-    let mut page = with_field(&shop.get(url).await, "", "badge");
+    let mut page = shop.get(url).await;
     page["attributes"]["badge"] = json!("New");
     page["variants"][0]["stock"] = json!({"on_hand": 3});
-    assert_eq!(save(&shop, url, &page).await.unwrap(), "/badge");
+    save(&shop, url, &page).await;
     assert_eq!(shop.get(url).await["attributes"], page["attributes"]);
     assert_eq!(shop.get("/v1/stock/LAMP").await["on_hand"], 3);
 
-    // No response has `stock`, so a field in it is the client's own.
     page["variants"][0]["stock"] = json!({"on_hand": 5, "expected": 3, "locaton": "berlin"});
-    let pointer = "/variants/0/stock/locaton";
-    shop.overwrite(Method::PUT, url)
-        .json(&page)
-        .fetch()
-        .invalid_at(pointer)
-        .await;
+    assert_rejected(&shop, url, &page, "/variants/0/stock/locaton").await;
 
     let page = shop.get(PRODUCT).await;
     let priced = merged(page.clone(), &json!({"price": 100}));
-    shop.overwrite(Method::PUT, PRODUCT)
-        .json(&priced)
-        .fetch()
-        .invalid_at("/price")
-        .await;
+    assert_rejected(&shop, PRODUCT, &priced, "/price").await;
     let item = &shop.get("/v1/products?limit=1").await["items"][0];
     let url = format!("/v1/products/{}", id_of(item));
-    shop.overwrite(Method::PUT, &url)
-        .json(item)
-        .fetch()
-        .invalid_at("/variant")
-        .await;
+    let refused = shop.overwrite(Method::PUT, &url).json(item).fetch().await;
+    let told = problem(refused, "validation").await;
+    let mut errors = told["errors"].as_array().unwrap().iter();
+    assert!(errors.any(|error| error["pointer"] == "/variant"), "{told}");
     let in_dollars = merged(page["variants"][0].clone(), &json!({"currency": "USD"}));
     let refused = shop
         .overwrite(Method::PUT, &variant_path)
@@ -268,82 +294,39 @@ async fn the_edits_in_a_page_with_unknown_fields_are_saved_or_rejected() {
 }
 
 #[tokio::test]
-async fn a_variant_is_recognized_in_a_handwritten_body() {
-    let shop = Shop::start().await;
-    create_kit(&shop).await;
-    let variant = with_field(&shop.get(PRODUCT).await["variants"][0], "", "badge");
-    let body = json!({"variants": [variant]});
-    let ignored = save(&shop, PRODUCT, &body).await;
-    assert_eq!(ignored.unwrap(), "/variants/*/badge");
-    let typo = with_field(&body, "", "nmae");
-    shop.overwrite(Method::PUT, PRODUCT)
-        .json(&typo)
-        .fetch()
-        .invalid_at("/nmae")
-        .await;
-}
-
-#[tokio::test]
-async fn a_handwritten_variant_in_a_response_stays_strict() {
-    let shop = Shop::start().await;
-    create_kit(&shop).await;
-    let mut page = shop.get(PRODUCT).await;
-    let variants = page["variants"].as_array_mut().unwrap();
-    let pointer = format!("/variants/{}/enabeld", variants.len());
-    variants.push(json!({"sku": "NEW", "regular_price": 1, "enabeld": false}));
-    shop.overwrite(Method::PUT, PRODUCT)
-        .json(&page)
-        .fetch()
-        .invalid_at(&pointer)
-        .await;
-}
-
-#[tokio::test]
-async fn the_header_escapes_hostile_names_and_is_bounded() {
-    let shop = Shop::start().await;
-    create_kit(&shop).await;
-    let response = shop.get("/v1/shop").await;
-    let hostile = with_field(&response, "", "a\r\nSet-Cookie: ä, /*\0");
-    let ignored = save(&shop, "/v1/shop", &hostile).await.unwrap();
-    assert_eq!(ignored, "/a%0D%0ASet-Cookie%3A%20%C3%A4%2C%20~1%2A%00");
-
-    let mut crowded = response;
-    for number in 0..200 {
-        crowded[format!("{number}{}", "🏕".repeat(200))] = json!(1);
-    }
-    let ignored = save(&shop, "/v1/shop", &crowded).await.unwrap();
-    assert!(ignored.len() <= 1_005, "{ignored}");
-    assert!(ignored.ends_with(", ..."), "{ignored}");
-}
-
-#[tokio::test]
-async fn an_import_ignores_and_reports_the_unknown_fields_of_a_response() {
+async fn an_import_accepts_a_complete_export_but_no_unknown_field() {
     let shop = Shop::start().await;
     create_kit(&shop).await;
     let path = "/v1/catalog/export?complete=true";
     let export = shop.request(Method::GET, path).read_text().await;
     let kit = export.lines().find(|line| line.contains("KIT")).unwrap();
-    let kit: Value = serde_json::from_str(kit).unwrap();
-    assert_eq!(import_line(&shop, &kit).await.get("warnings"), None);
-
-    let mut newer = with_field(&with_field(&kit, "", "badge"), "/variants/0/sale", "label");
-    newer["name"] = json!("Lamp kit");
-    let report = import_line(&shop, &newer).await;
-    let warning = &report["warnings"][0];
-    assert_eq!(warning["kind"], "unknown_fields", "{report}");
-    assert_eq!(warning["example"], "/badge, /variants/*/sale/label");
-    assert_eq!(shop.get(PRODUCT).await["name"], "Lamp kit");
+    let mut kit: Value = serde_json::from_str(kit).unwrap();
+    kit["name"] = json!("Lamp kit");
 
     for (line, pointer) in [
+        (with_field(&kit, "", "badge"), "/badge"),
+        (
+            with_field(&kit, "/variants/0/sale", "label"),
+            "/variants/0/sale/label",
+        ),
         (with_field(&kit, "", "locale"), "/locale"),
         (
             with_field(&kit, "/variants/0", "market"),
             "/variants/0/market",
         ),
         (json!({"id": kit["id"], "nmae": "Kit"}), "/nmae"),
+        (json!({"sku": "KIT", "slae": null}), "/slae"),
+        (
+            json!({"sku": "KIT", "images": [{"src": "a.jpg"}]}),
+            "/images/0/src",
+        ),
     ] {
         let report = import_line(&shop, &line).await;
         let error = &report["reason"]["invalid"][0];
         assert_eq!(error["pointer"], pointer, "{report}");
     }
+    assert_eq!(shop.get(PRODUCT).await["name"], "Kit");
+
+    assert_eq!(import_line(&shop, &kit).await.get("warnings"), None);
+    assert_eq!(shop.get(PRODUCT).await["name"], "Lamp kit");
 }

@@ -50,7 +50,8 @@ async fn metrics_contain_requests_errors_and_durations_by_route() {
     let place = format!("/v1/products/{}", id_of(&made));
     world.visit(&place).fetch().await;
     world.request(Method::DELETE, &place).fetch().await;
-    let text = world.visit("/metrics").read_text().await;
+    let scraper = world.key(&[Scope::MetricsRead]).await;
+    let text = world.get_as(&scraper, "/metrics").read_text().await;
     for wanted in [
         "stanchion_http_requests_total{method=\"GET\",route=\"/v1/products/{product}\",status=\"200\"}",
         "stanchion_http_requests_total{method=\"DELETE\",route=\"/v1/products/{product}\",status=\"401\"}",

@@ -82,6 +82,20 @@ async fn an_update_of_a_limit_keeps_omitted_fields(world: World) {
     world.json(CATEGORIES).await;
     assert_eq!(world.visit(CATEGORIES).status().await, 429);
 
+    put(&world, "crawlers", json!({"shared": false})).ok().await;
+    assert_eq!(
+        put(&world, "crawlers", json!({})).ok().await["shared"],
+        false
+    );
+    for (name, fields) in [
+        ("crawlers", json!({"durable": true})),
+        ("mails", json!({"shared": false})),
+    ] {
+        put(&world, name, fields).invalid_at("/shared").await;
+    }
+    let for_checks = put(&world, "crawlers", json!({"per": "check"})).ok().await;
+    assert_eq!(for_checks["shared"], true);
+
     let closed = put(&world, "mails", json!({"fallback": "deny"})).ok().await;
     assert_eq!(closed.get("servers"), None);
     let moved = put(&world, "mails", on_categories()).ok().await;
@@ -308,12 +322,21 @@ async fn a_restricted_key_reaches_only_its_own_limits() {
         .iter()
         .filter(|route| route.path.starts_with("/v1/limits/{name}"))
         .collect();
-    assert_eq!(named.len(), 10);
+    assert_eq!(named.len(), 12);
     for name in ["theirs", "missing"] {
         for route in &named {
-            let path = route.path.replace("{name}", name) + "?key=ada";
+            let mut path = route.path.replace("{name}", name);
+            let mut parameters = route.query_parameters.iter().flatten();
+            if parameters.any(|parameter| parameter == "key") {
+                path.push_str("?key=ada");
+            }
+            let body = if route.rejects_body {
+                &Value::Null
+            } else {
+                &size
+            };
             let refusal =
-                send(route.method.parse().unwrap(), &path, &size).refused(403, "forbidden");
+                send(route.method.parse().unwrap(), &path, body).refused(403, "forbidden");
             assert_eq!(refusal.await["limit"], name, "{path}");
         }
         let refusal =

@@ -11,6 +11,7 @@ use crate::world::{merged, product};
 on_both_databases! {
     html_is_sanitized_on_each_write_and_follows_the_text
     html_is_bounded
+    html_that_the_parser_would_multiply_is_refused_on_each_route
     a_page_has_its_texts_once_and_related_products
     an_old_slug_leads_to_its_product_until_another_takes_it
     featured_products_keep_their_place_and_reveal_no_draft
@@ -153,6 +154,37 @@ async fn html_is_bounded(shop: Shop) {
             status
         );
     }
+}
+
+async fn html_that_the_parser_would_multiply_is_refused_on_each_route(shop: Shop) {
+    let path = create(&shop, "a", json!({})).await;
+    // Each paragraph reopens all the fonts. The sanitizer removes them, so its result is small.
+    let fonts: String = (0..150).map(|n| format!("<font a{n}>")).collect();
+    let html = format!("<p>{fonts}{}", "<p>x".repeat(400));
+    let patch = json!({"description_html": html});
+    let (status, problem) = shop.call(Method::PATCH, &path, &patch).await;
+    assert_eq!(status, 422);
+    assert_eq!(problem["errors"][0]["pointer"], "/description_html");
+
+    let line = json!({"sku": "a", "description_html": html}).to_string();
+    let sheet = format!("sku,description_html\na,{html}");
+    let shopify = format!("Handle,Title,Body (HTML),Variant SKU\na,A,{html},a");
+    for query in ["currency=EUR&dry_run=true", "currency=EUR"] {
+        for (file, expected) in [
+            (&line, r#""failed":1"#),
+            (&sheet, r#""failed":1"#),
+            (&shopify, r#""shortened""#),
+        ] {
+            let report = import(&shop, query, file).await;
+            assert!(report.contains(expected), "{report}");
+        }
+    }
+    let sheet = format!("sku,description_html\na,{}", "x".repeat((1 << 20) + 1));
+    let report = import(&shop, "currency=EUR", &sheet).await;
+    assert!(report.contains("has more than 1 MiB"), "{report}");
+    let (_, page) = read_public(&shop, &path).await;
+    assert_eq!(page["description"], ["x"; 400].join("\n"));
+    assert_eq!(page["description_html"], Value::Null);
 }
 
 async fn a_page_has_its_texts_once_and_related_products(shop: Shop) {

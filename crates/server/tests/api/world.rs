@@ -385,7 +385,7 @@ fn config(options: &Options, media: &TempDir) -> Config {
     config.cache.warm_products = 0;
     config.jobs.max_waiting = 2;
     config.limiter.backend = BackendWord::Memory;
-    config.limiter.limits = Vec::new();
+    config.limiter.limits = Some(Vec::new());
     config.media.store = ServerUrl::new(format!("file:{}", media.path().display()));
     config.search.directory = media.path().join("search");
     // The test binary cannot be started as the sandbox.

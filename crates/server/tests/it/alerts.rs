@@ -170,7 +170,7 @@ async fn dashboard_and_alerts_use_only_metrics_that_exist() {
     for line in lanes.iter().map(String::as_str).chain(others) {
         client.wait_for_metric(&format!("\n{line}")).await;
     }
-    let mut shown = client.server.text("/metrics").await;
+    let mut shown = client.server.scrape().await;
     client.server.stop().await;
 
     let site = Site::on_sqlite().await;
@@ -198,7 +198,7 @@ async fn the_alerts_on_the_service_use_only_metrics_that_exist() {
     server
         .wait_for_metric("\nstanchion_last_backup_timestamp_seconds 0\n")
         .await;
-    let shown = server.text("/metrics").await;
+    let shown = server.scrape().await;
     server.stop().await;
     assert_metrics_exist("service", &shown);
 }
@@ -232,7 +232,7 @@ async fn the_alerts_and_panels_on_events_use_only_metrics_that_exist() {
     ] {
         shop.wait_for_metric(line).await;
     }
-    let shown = shop.text("/metrics").await;
+    let shown = shop.scrape().await;
     assert_metrics_exist("events", &shown);
     assert!(metrics_of_events_row(&shown) >= 10);
 }

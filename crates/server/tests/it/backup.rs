@@ -1,9 +1,10 @@
 //! Backups of a running server, and their restores to both databases.
 
+mod blocked_jobs;
+mod events;
 mod interrupted;
 mod quotas;
 mod recovery;
-mod rollback;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -26,9 +27,10 @@ const SCOPES: &str = "catalog:read,catalog:write,stock:read,stock:write,jobs:adm
 
 const SHOP: &str = "sqlite:shop.db";
 
-/// Tables without rows in each backup.
-const NOT_IN_BACKUPS: [&str; 12] = [
+/// Tables without rows in a backup for which no events wait.
+const NOT_IN_BACKUPS: [&str; 15] = [
     "stanchion_events_attempts",
+    "stanchion_events_location",
     "stanchion_guard_servers",
     "stanchion_incident_incidents",
     "stanchion_incident_lease",
@@ -38,6 +40,8 @@ const NOT_IN_BACKUPS: [&str; 12] = [
     "stanchion_store_feed",
     "stanchion_store_feed_pending",
     "stanchion_store_heartbeats",
+    "stanchion_store_object_heartbeats",
+    "stanchion_store_object_store",
     "stanchion_web_password_links",
     "stanchion_web_sessions",
 ];
@@ -392,8 +396,8 @@ async fn a_shop_moves_between_sqlite_and_postgres_with_all_its_data() {
     server.delete(&paths[1]).await;
     eventually("the unused images are deleted", DEADLINE, || async {
         let files = std::fs::read_dir(directory.join(media(database)));
-        // `OWNER` and `HEARTBEAT` remain, and the original for an undo.
-        files.expect("a directory").count() == 3
+        // `ID`, `OWNER` and `HEARTBEAT` remain, and the original for an undo.
+        files.expect("a directory").count() == 4
     })
     .await;
 }
@@ -537,6 +541,25 @@ async fn a_restore_repairs_damaged_images_of_the_right_size() {
 
     succeed(restore_beside(site.path(), "sqlite:new.db")).await;
     assert!(files.each_ref().map(read) == intact, "still damaged");
+}
+
+#[tokio::test]
+async fn a_backup_without_its_image_store_says_what_to_do() {
+    let (site, _server) = filled().await;
+    let back_up = || {
+        let backup = process(site.path(), SHOP, &["backup", "one"]);
+        backup.env("STANCHION_MEDIA__STORE", "file:volume")
+    };
+    let refusal = fail(back_up()).await;
+    assert_contains(&refusal, "no backup was made");
+    assert_contains(&refusal, "/volume does not exist");
+    assert!(!site.has("one") && !site.has("volume"));
+
+    // A volume that is not mounted can leave an empty directory.
+    std::fs::create_dir(site.path().join("volume")).expect("a directory");
+    let note = fail(back_up()).await;
+    assert_contains(&note, "has none of the shop's images");
+    assert!(site.has("one/manifest.json"));
 }
 
 #[tokio::test]

@@ -25,10 +25,7 @@ async fn a_check_prints_the_effective_configuration_and_creates_no_file() {
         "INSERT INTO stanchion_store_migrations (version, name, checksum, applied_by, min_release)
          VALUES (99, 'new', '', '99.0.0', '0.1.0')",
     );
-    assert_contains(&site.succeed(CHECK).await, "the schema is newer");
-    let server = Server::start(site.serve()).await;
-    server.logs("the schema is newer").await;
-    server.stop().await;
+    assert_contains(&site.fail(CHECK).await, "too new");
     change("UPDATE stanchion_store_migrations SET checksum = ''");
     assert_contains(&site.fail(CHECK).await, "is different");
 }

@@ -1,11 +1,11 @@
-//! The promises of `docs/compatibility.md`. `compatibility/README.md` describes the sample shop and
+//! The promises of `docs/upgrades.md`. `compatibility/README.md` describes the sample shop and
 //! the recorded releases.
 
-mod later_schema;
+mod previous;
 mod receiver;
 mod record;
 mod release;
-mod rolling;
+mod routes;
 mod script;
 mod shop;
 mod upgrades;

@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 use stanchion::config::{self, Config, ConfigError, Draft};
 use stanchion_kernel::settings::Secret;
-use stanchion_limits_api::{BackendWord, LimitEntry};
+use stanchion_limits_api::LimitEntry;
 use stanchion_ops::telemetry::LogFormat;
 use stanchion_testkit::{assert_contains, assert_lacks, in_repository};
 
@@ -206,28 +206,61 @@ fn limits(entries: &str) -> Result<Config, ConfigError> {
 }
 
 #[test]
-fn limits_are_read_and_replace_the_default() {
+fn limits_are_read() {
     let config = limits(
         "[[limiter.limits]]\nname = \"a\"\nrate = \"5000/h\"\nburst = 7\nper = \"route\"\n\
          routes = [\"GET /v1/products\"]\nfallback = \"share\"\nservers = 3\nshadow = true\n\
          [[limiter.limits]]\nname = \"b\"\nrate = \"1/day\"\nburst = 1\nper = \"check\"\n",
     );
-    let limits = config.expect("valid").limiter.limits;
+    let limits = config.expect("valid").limiter.limits.expect("limits");
     let names: Vec<_> = limits.iter().map(|limit| limit.name.as_str()).collect();
     assert_eq!(names, ["a", "b"]);
     assert_eq!(limits[0].rate.to_string(), "5000/h");
-    let limit = limits[0].limit(BackendWord::Database).expect("a limit");
+    let limit = limits[0].limit().expect("a limit");
     assert!(limit.is_shadow() && limit.burst() == 7);
     assert!(limits[0].is_in_front() && !limits[1].is_in_front());
-    let is_local = |limit: &LimitEntry, backend| limit.limit(backend).expect("a limit").is_local();
-    assert!(is_local(&limits[0], BackendWord::Database));
-    assert!(!is_local(&limits[0], BackendWord::Redis));
-    assert!(!is_local(&limits[1], BackendWord::Database));
-    let none = limits_of_environment("[]").expect("valid");
-    assert_eq!(none.limiter.limits, []);
-    let one = "[{ name = 'c', rate = '1/s', burst = 1, per = 'client' }]";
-    let one = limits_of_environment(one).expect("valid");
-    assert_eq!(one.limiter.limits.len(), 1);
+}
+
+#[test]
+fn only_the_built_in_limit_is_local_by_default_and_only_beside_the_database() {
+    let local = |config: Result<Config, ConfigError>| -> Vec<bool> {
+        let limits = config.expect("valid").limiter.active_limits();
+        let is_local = |entry: &LimitEntry| entry.limit().expect("a limit").is_local();
+        limits.iter().map(is_local).collect()
+    };
+    assert_eq!(local(limits(&limit_with("per = 'key'"))), [false, true]);
+    assert_eq!(local(limits(&limit_with("name = 'anonymous'"))), [false]);
+    assert_eq!(local(limits(&limit_with("shared = false"))), [true]);
+    let redis = "backend = 'redis'\nredis_urls = ['redis://127.0.0.1']";
+    assert_eq!(local(limits(redis)), [false]);
+}
+
+#[test]
+fn the_built_in_limit_stays_unless_it_is_disabled_or_replaced() {
+    let active = |config: Result<Config, ConfigError>| {
+        let limits = config.expect("valid").limiter.active_limits();
+        let names: Vec<_> = limits.into_iter().map(|limit| limit.name).collect();
+        names.join(" ")
+    };
+    for (more, expected) in [
+        ("", "a"),
+        ("callers = 'anonymous'", "a"),
+        ("callers = 'authenticated'", "a anonymous"),
+        ("routes = ['GET /v1/search']", "a anonymous"),
+        ("per = 'global'", "a anonymous"),
+        ("per = 'check'", "a anonymous"),
+        ("shadow = true", "a anonymous"),
+        ("enabled = false", "anonymous"),
+        ("name = 'anonymous'\nper = 'route'", "anonymous"),
+    ] {
+        assert_eq!(active(limits(&limit_with(more))), expected, "{more}");
+    }
+    assert_eq!(active(limits("")), "anonymous");
+    for none in ["[]", "[{ name = 'anonymous', enabled = false }]"] {
+        assert_eq!(active(limits_of_environment(none)), "", "{none}");
+    }
+    let misspelled = limits_of_environment("[{ name = 'anonymus', enabled = false }]");
+    assert_contains(&message(misspelled), "missing field `rate`");
 }
 
 fn limits_of_environment(value: &str) -> Result<Config, ConfigError> {
@@ -338,6 +371,9 @@ fn conflicting_limits_are_errors() {
     let many = (0..17).map(|n| limit_with(&format!("name = \"l{n}\"")));
     let many = message(limits(&many.collect::<String>()));
     assert_contains(&many, "at most 16 limits can apply to routes");
+    let per_key = (0..16).map(|n| limit_with(&format!("name = 'l{n}'\nper = 'key'")));
+    let per_key = message(limits(&per_key.collect::<String>()));
+    assert_contains(&per_key, "including the built-in `anonymous`");
 }
 
 #[test]
@@ -352,8 +388,9 @@ fn the_examples_of_the_chapter_on_limits_are_valid() {
     let blocks = chapter.split("```toml\n").skip(1);
     let blocks: Vec<_> = blocks.filter_map(|rest| rest.split("```").next()).collect();
     assert_eq!(blocks.len(), 2);
-    assert_eq!(from_file(blocks[0]).expect("valid"), Config::default());
-    assert_eq!(from_file(blocks[1]).expect("valid").limiter.limits.len(), 4);
+    let active = |block| from_file(block).expect("valid").limiter.active_limits();
+    assert_eq!(active(blocks[0]), Config::default().limiter.active_limits());
+    assert_eq!(active(blocks[1]).len(), 4);
 }
 
 #[test]

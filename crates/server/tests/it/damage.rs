@@ -7,6 +7,7 @@ use std::path::Path;
 use rusqlite::Connection;
 use stanchion_testkit::{Fetch as _, assert_contains};
 
+use crate::process::Arguments as _;
 use crate::server::Server;
 use crate::site::Site;
 
@@ -31,7 +32,7 @@ async fn assert_not_ready(server: &Server) {
     let reason = response.text().await.expect("a body");
     assert_contains(&reason, "the database is damaged");
     assert_eq!(server.status("/healthz").await, 200);
-    let metrics = server.text("/metrics").await;
+    let metrics = server.scrape().await;
     let counts = |line: &str| {
         line.starts_with(r#"stanchion_db_faults_total{fault="damaged"}"#) && !line.ends_with(" 0")
     };
@@ -43,7 +44,7 @@ async fn damage_that_a_background_task_finds_ends_readiness() {
     let site = Site::on_sqlite().await;
     let database = site.path().join("shop.db");
     damage(&database, "stanchion_stock_reservations");
-    let server = Server::start(site.serve()).await;
+    let server = Server::start(site.serve().with_metrics_listener()).await;
     server.wait_for_status("/readyz", 503).await;
     assert_not_ready(&server).await;
     server.stop().await;

@@ -145,11 +145,11 @@ fn each_panel_is_complete(dashboard: &Value) {
 async fn a_server_on_sqlite_has_metrics_of_its_writer() {
     let site = Site::on_sqlite().await;
     let server = Server::with_key(site.serve()).await;
-    let exposition = server.text("/metrics").await;
+    let exposition = server.scrape().await;
     assert_contains(&exposition, "\nstanchion_db_write_queue_depth ");
     assert_contains(&exposition, "\nstanchion_db_group_commit_writes_bucket{");
     patiently("the log is measured", Duration::from_secs(30), || async {
-        let exposition = server.text("/metrics").await;
+        let exposition = server.scrape().await;
         let mut lines = exposition.lines();
         let bytes = lines.find_map(|line| line.strip_prefix("stanchion_db_wal_bytes "));
         bytes.is_some_and(|bytes| bytes != "0")

@@ -12,7 +12,7 @@ use stanchion_testkit::{
     Fetch as _, Process, SqliteFile, assert_contains, id_of, patiently, small_or_large,
 };
 
-use crate::process::{Arguments as _, DEADLINE, fail, import, new_key};
+use crate::process::{Arguments as _, DEADLINE, fail, import, new_key, succeed};
 use crate::server::{Server, product_lines, status};
 use crate::site::Site;
 
@@ -49,7 +49,9 @@ pub(crate) async fn filled_demo() -> Site {
         server.logs(ADDED_FAILURES).await;
         server.stop().await;
     };
-    Site::with_copy_of(&SqliteFile::copy_of("demo", fill).await)
+    let site = Site::with_copy_of(&SqliteFile::copy_of("demo", fill).await);
+    succeed(site.command(&["events", "resume"])).await;
+    site
 }
 
 /// Returns a site on which a demo adds no products, because it finds the key of an earlier demo.
@@ -102,7 +104,7 @@ async fn the_catalog_has_categories_variants_sales_and_orders(server: &Server) {
         reduced["lowest_prior_price"]["amount"],
         reduced["regular_price"].as_i64().expect("a price")
     );
-    for path in ["/docs", "/openapi.json", "/healthz", "/readyz", "/metrics"] {
+    for path in ["/docs", "/openapi.json", "/healthz", "/readyz"] {
         assert!(
             !server.text(path).await.is_empty() || path == "/docs",
             "{path}"

@@ -3,6 +3,7 @@
 mod backlog;
 #[cfg(feature = "amqp")]
 mod brokers;
+mod copies;
 mod downloads;
 mod imports;
 mod inbox;

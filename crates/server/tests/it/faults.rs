@@ -121,7 +121,7 @@ const USED_CONNECTIONS: &str = "stanchion_db_pool_connections{state=\"used\"}";
 
 /// Value of a metric.
 async fn metric(server: &Server, name: &str) -> f64 {
-    let exposition = server.text("/metrics").await;
+    let exposition = server.scrape().await;
     let value = exposition.lines().find_map(|line| line.strip_prefix(name));
     let value = value.unwrap_or_else(|| panic!("{name} is missing\n{exposition}"));
     value.trim().parse().expect("a number")
@@ -198,7 +198,7 @@ async fn connections_that_postgres_rejects_cause_503_and_a_log_line() {
 #[ignore = "needs PostgreSQL"]
 async fn a_gauge_shows_that_postgres_is_read_only() {
     let site = Site::on_postgres().await;
-    let server = Server::start(site.serve()).await;
+    let server = Server::start(site.serve().with_metrics_listener()).await;
     for (value, gauge) in [("on", 1), ("off", 0)] {
         let name = site.postgres().name();
         let set = format!("ALTER DATABASE {name} SET default_transaction_read_only = {value}");
@@ -258,7 +258,7 @@ async fn the_server_returns_503_without_postgres_and_reconnects() {
             && metric(&server, USED_CONNECTIONS).await < 4.0
     })
     .await;
-    let lost = server.text("/metrics").await;
+    let lost = server.scrape().await;
 
     postgres.start_again().await;
     let ready = || async { server.status("/readyz").await == 200 };

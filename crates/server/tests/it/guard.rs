@@ -41,7 +41,7 @@ async fn open_breaker(server: &Server, dependency: &str, path: &str) {
                 .map(status),
         )
         .await;
-        let metrics = server.text("/metrics").await;
+        let metrics = server.scrape().await;
         metrics
             .lines()
             .filter_map(|line| line.strip_prefix(&metric))
@@ -63,8 +63,8 @@ async fn search_is_switched_off_on_two_servers_while_postgres_is_stopped() {
     // No server gets a request with this key before the outage.
     let key = new_key(on_postgres(stanchion(directory)), "ops").await;
     let servers = [
-        Server::start(on_postgres(serve(directory))).await,
-        Server::start(on_postgres(serve(directory))).await,
+        Server::start(on_postgres(serve(directory)).with_metrics_listener()).await,
+        Server::start(on_postgres(serve(directory)).with_metrics_listener()).await,
     ];
     for server in &servers {
         server.wait_for_metric("key_find").await;
@@ -218,7 +218,7 @@ async fn breakers_open_while_redis_and_the_object_store_hang_and_close_afterward
     let process = process
         .env("STANCHION_CACHE__REDIS_URLS", redis.url())
         .env("STANCHION_CACHE__TTL_SECONDS", "1");
-    let server = Server::start(process).await;
+    let server = Server::start(process.with_metrics_listener()).await;
     // A reader of a named pipe waits like a reader of a lost network file system.
     let image = format!("/media/r-{}.jpg", "0".repeat(64));
     let pipe = site.path().join(format!("stanchion-data{image}"));
@@ -235,7 +235,7 @@ async fn breakers_open_while_redis_and_the_object_store_hang_and_close_afterward
             format!("stanchion_breakers{{dependency=\"{dependency}\",state=\"closed\"}} 1");
         eventually(&closed, DEADLINE, || async {
             tokio::join!(server.status(&image), server.status("/v1/products"));
-            server.text("/metrics").await.contains(&closed)
+            server.scrape().await.contains(&closed)
         })
         .await;
     }

@@ -49,7 +49,7 @@ impl Receiver {
                 .envs(variables.iter().copied())
         };
 
-        let key = new_key(command(), "ops,telemetry:write").await;
+        let key = new_key(command(), "ops,telemetry:write,metrics:read").await;
         let process = command().env("STANCHION_TELEMETRY__OTLP_LISTEN_HTTP", "127.0.0.1:0");
         let server = Server::start(process.serving()).await.using(&key);
         let line = server.logs("  OTLP ").await;

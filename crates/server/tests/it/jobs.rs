@@ -32,7 +32,7 @@ impl JobsClient {
         let deployment = Deployment::on_sqlite(&format!("jobs.lease_ms = 1000\n{config}")).await;
         Self(
             deployment
-                .with_scopes("jobs:enqueue,jobs:work,jobs:admin")
+                .with_scopes("jobs:enqueue,jobs:work,jobs:admin,metrics:read")
                 .await,
         )
     }

@@ -1,21 +1,78 @@
 //! `stanchion migrate`, and the refusal of data that this build cannot read.
 
 use serde_json::{Value, json};
-use stanchion_testkit::assert_contains;
+use stanchion_store::Store;
+use stanchion_testkit::{assert_contains, on_both_databases};
 
-use crate::process::{Arguments as _, fail, finish};
+use crate::process::{Arguments as _, DEADLINE, assert_exit, fail, finish};
 use crate::site::Site;
+
+on_both_databases! {
+    a_migration_refuses_a_running_process_and_outlasts_a_killed_one
+}
 
 const DRY_RUN: &[&str] = &["migrate", "--dry-run"];
 const COPY: &str = "shop.db.before-upgrade";
+const TOO_NEW: &str = "the schema of Stanchion 99.3.0, which is too new";
 
 /// Removes a crate's tables, as if the previous release had not had it.
-fn downgrade(site: &Site) {
-    let drops = "SELECT group_concat('DROP TABLE ' || name, ';') FROM sqlite_schema
-        WHERE type = 'table' AND name GLOB 'stanchion_incident_*'";
-    let file = site.connect();
-    let drops: String = file.query_row(drops, [], |row| row.get(0)).expect(drops);
-    file.execute_batch(&drops).expect(&drops);
+async fn downgrade(site: &Site) {
+    let drops = "DROP TABLE stanchion_incident.incidents; DROP TABLE stanchion_incident.lease;
+        DROP TABLE stanchion_incident.migrations";
+    site.execute(drops).await;
+}
+
+/// Registers a worker for some seconds, as every release does.
+async fn register(site: &Site, seconds: u32) {
+    let (column, end) = if site.is_sqlite() {
+        let end = format!("(unixepoch() + {seconds}) * 1000000");
+        ("expires_at_us", end)
+    } else {
+        ("expires_at", format!("now() + interval '{seconds} s'"))
+    };
+    let register = format!(
+        "INSERT INTO stanchion_guard.servers (name, applied, {column}) VALUES ('shop-1/work-7', '{{}}', {end})
+         ON CONFLICT (name) DO UPDATE SET {column} = excluded.{column}"
+    );
+    site.execute(&register).await;
+}
+
+async fn a_migration_refuses_a_running_process_and_outlasts_a_killed_one(site: Site) {
+    downgrade(&site).await;
+    let start = site.serve().env("STANCHION_DATABASE__AUTO_MIGRATE", "true");
+    for command in [site.command(&["migrate"]), start] {
+        register(&site, 40).await;
+        let refused = command.start();
+        refused.wait_for_line("shop-1/work-7", DEADLINE).await;
+        register(&site, 55).await;
+        assert_exit(&refused, 1).await;
+        assert_contains(&refused.stderr(), "uses the database (shop-1/work-7)");
+    }
+    assert_contains(&site.succeed(DRY_RUN).await, "would apply incident/");
+    assert!(!site.has(COPY));
+
+    register(&site, 2).await;
+    assert_contains(&site.succeed(&["migrate"]).await, "applied 1 migration");
+    // Servers with the same schema are replaced one at a time.
+    register(&site, 40).await;
+    assert_contains(&site.succeed(&["migrate"]).await, "up to date");
+    // The process was killed while the clock was a day ahead.
+    register(&site, 86_400).await;
+    downgrade(&site).await;
+    assert_contains(&site.succeed(&["migrate"]).await, "applied 1 migration");
+}
+
+#[tokio::test]
+async fn after_a_migration_no_server_waits_for_the_search_index_of_a_stopped_one() {
+    let site = Site::on_sqlite().await;
+    let store = Store::connect(site.url().as_str()).await.expect("a store");
+    let sent = store.send_heartbeat("search", DEADLINE).await;
+    sent.expect("a heartbeat");
+    site.succeed(&["migrate"]).await;
+    assert!(store.has_heartbeat("search").await.expect("a query"));
+    downgrade(&site).await;
+    site.succeed(&["migrate"]).await;
+    assert!(!store.has_heartbeat("search").await.expect("a query"));
 }
 
 #[tokio::test]
@@ -26,7 +83,7 @@ async fn a_dry_run_lists_the_steps_and_changes_nothing() {
 
     site.succeed(&["migrate"]).await;
     assert_eq!(site.succeed(DRY_RUN).await, "the schema is up to date\n");
-    downgrade(&site);
+    downgrade(&site).await;
     let read = || std::fs::read(site.path().join("shop.db")).expect("a file");
     let before = read();
     let listed = site.succeed(DRY_RUN).await;
@@ -41,7 +98,7 @@ async fn a_dry_run_lists_the_steps_and_changes_nothing() {
 async fn a_command_that_upgrades_sqlite_keeps_a_copy_and_says_where() {
     let site = Site::on_sqlite().await;
     for command in ["migrate", "export"] {
-        downgrade(&site);
+        downgrade(&site).await;
         let (status, process) = finish(site.command(&[command])).await;
         let printed = format!("{}{}", process.stdout(), process.stderr());
         assert!(status.success(), "{printed}");
@@ -55,7 +112,7 @@ async fn commands_name_the_release_that_can_read_a_newer_database() {
     let site = Site::on_sqlite().await;
     let step =
         "INSERT INTO stanchion_stock.migrations (version, name, checksum, applied_by, min_release)
-        VALUES (99, 'new', '', '99.3.0', '99.2.0')";
+        VALUES (99, 'new', '', '99.3.0', '0.1.0')";
     site.execute(step).await;
     for command in [
         DRY_RUN,
@@ -63,8 +120,10 @@ async fn commands_name_the_release_that_can_read_a_newer_database() {
         &["export"],
         &["backup", "one"],
         &["serve", "--check"],
+        &["serve", "--listen", "127.0.0.1:0"],
+        &["work"],
     ] {
-        assert_contains(&site.fail(command).await, "use Stanchion 99.2.0 or newer");
+        assert_contains(&site.fail(command).await, TOO_NEW);
     }
 }
 
@@ -78,7 +137,7 @@ async fn a_refused_backup_names_its_release_and_leaves_the_target_alone() {
     let with_step = |version: i64, applied_by: &str| {
         let mut changed = manifest.clone();
         changed["migrations"] = json!([
-            {"component": "stock", "version": version, "checksum": "", "applied_by": applied_by, "min_release": "99.2.0"}
+            {"component": "stock", "version": version, "checksum": "", "applied_by": applied_by, "min_release": "0.1.0"}
         ]);
         changed
     };
@@ -88,7 +147,7 @@ async fn a_refused_backup_names_its_release_and_leaves_the_target_alone() {
             json!({"format": 99, "release": "99.3.0"}),
             "comes from Stanchion 99.3.0",
         ),
-        (with_step(99, "99.3.0"), "use Stanchion 99.2.0 or newer"),
+        (with_step(99, "99.3.0"), TOO_NEW),
         (
             with_step(1, "0.0.9-dev"),
             "0.0.9-dev (a build between releases)",

@@ -46,7 +46,9 @@ async fn a_command_shows_the_statistics_and_removes_entries_from_running_servers
         eventually("the product is removed", DEADLINE, is_removed).await;
     }
     let url = format!("{}/metrics", server.base);
-    let stats = || stanchion(site.path()).args(["cache", "stats", "--url", &url]);
+    let anonymous = || stanchion(site.path()).args(["cache", "stats", "--url", &url]);
+    assert_contains(&fail(anonymous()).await, "metrics:read");
+    let stats = || anonymous().args(["--key", &server.key]);
     let table = succeed(stats()).await;
     let table = table.split_whitespace().collect::<Vec<_>>().join(" ");
     assert_contains(&table, "products 1 entries");
@@ -142,7 +144,7 @@ async fn a_cached_product_that_differs_from_the_database_is_reported() {
         .await;
     let is_reported = || async {
         cache_status(&server, &path).await;
-        let metrics = server.text("/metrics").await;
+        let metrics = server.scrape().await;
         metrics.contains(r#"stanchion_cache_audits_total{outcome="stale"} 1"#)
     };
     eventually("the difference is reported", DEADLINE, is_reported).await;
@@ -174,6 +176,7 @@ async fn servers_share_products_through_redis() {
     };
     let first = Server::with_key(with(serve(directory.path()), redis.url())).await;
     let second = Server::start(with(serve(directory.path()), redis.url())).await;
+    let second = second.using(&first.key);
     let number = AtomicU32::new(0);
     let is_shared = || async {
         let sku = format!("MINE-{}", number.fetch_add(1, Ordering::Relaxed));
@@ -183,7 +186,7 @@ async fn servers_share_products_through_redis() {
         cache_status(&second, path).await == "stanchion; hit; detail=redis"
     };
     eventually("the servers share products", DEADLINE, is_shared).await;
-    let metrics = second.text("/metrics").await;
+    let metrics = second.scrape().await;
     let hits = r#"stanchion_cache_redis_reads_total{cache="products",outcome="hit"}"#;
     assert_contains(&metrics, hits);
 

@@ -52,6 +52,8 @@ pub(crate) trait Arguments {
     /// Builds no search index, except in the large form of a test. It is for tests that write a lot
     /// and never search.
     fn without_search(self) -> Self;
+    /// Serves the metrics on a free port, for a test that reads them without an API key.
+    fn with_metrics_listener(self) -> Self;
 }
 
 impl Arguments for Process {
@@ -76,6 +78,10 @@ impl Arguments for Process {
 
     fn without_search(self) -> Self {
         self.env("STANCHION_SEARCH__ENABLED", small_or_large("false", "true"))
+    }
+
+    fn with_metrics_listener(self) -> Self {
+        self.env("STANCHION_SERVER__METRICS_LISTEN", "127.0.0.1:0")
     }
 
     fn with_default_timeouts(mut self) -> Self {

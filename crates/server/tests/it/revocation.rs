@@ -1,6 +1,7 @@
 use std::time::Duration;
 
 use reqwest::Method;
+use serde_json::json;
 use stanchion_testkit::{assert_contains, eventually, id_of};
 
 use crate::process::succeed;
@@ -19,6 +20,30 @@ async fn two_servers_on_one_sqlite_file_reject_a_revoked_key() {
 #[ignore = "needs PostgreSQL"]
 async fn two_servers_on_postgres_reject_a_revoked_key() {
     reject_a_revoked_key(Site::on_postgres().await).await;
+}
+
+#[tokio::test]
+async fn the_command_must_choose_what_becomes_of_a_keys_descendants() {
+    let site = Site::on_sqlite().await;
+    let server = Server::with_key(site.serve()).await;
+    let parent = server.get("/v1/keys/current").await;
+    let parent = id_of(&parent);
+    let body = json!({"name": "child", "scopes": ["ops"]});
+    let child = server.post("/v1/keys", body).await;
+
+    let refusal = site.fail(&["key", "revoke", parent]).await;
+    assert_contains(&refusal, "`--descendants`");
+    assert_contains(&refusal, "`--keep-descendants`");
+    let keep = ["key", "revoke", parent, "--keep-descendants"];
+    let kept = site.succeed(&keep).await;
+    assert_contains(&kept, &format!("revoked {parent}"));
+    assert_contains(&kept, id_of(&child));
+
+    let revoke_all = ["key", "revoke", parent, "--descendants"];
+    site.succeed(&revoke_all).await;
+    let listed = site.succeed(&["key", "list"]).await;
+    assert_eq!(listed.matches("revoked 2").count(), 2, "{listed}");
+    server.stop().await;
 }
 
 async fn reject_a_revoked_key(site: Site) {

@@ -26,13 +26,13 @@ fn lines(name: &str, count: usize) -> Vec<u8> {
 /// Starts a server, and checks its first search as soon as it has an index. `build` is the reason
 /// for a new index.
 async fn start(process: Process, (text, total): (&str, u32), build: Option<&str>) -> Server {
-    let server = Server::start(process).await;
+    let server = Server::start(process.with_metrics_listener()).await;
     server.wait_for_status("/v1/search", 200).await;
     assert_eq!(
         server.json(&format!("/v1/search?q={text}")).await["total"],
         total
     );
-    let metrics = server.text("/metrics").await;
+    let metrics = server.scrape().await;
     let reason = metrics
         .split("stanchion_search_builds_total{reason=\"")
         .nth(1);
@@ -360,7 +360,7 @@ async fn a_locales_index_is_reused_after_a_restart_and_deleted_for_a_draft() {
     let server = Server::with_key(serve(path)).await;
     assert_eq!(server.get(red).await["total"], 1);
     assert_contains(
-        &server.text("/metrics").await,
+        &server.scrape().await,
         "stanchion_search_indexed_variants{locale=\"fr\"} 1",
     );
     let french = path.join("stanchion-data/search/locale-fr");
@@ -392,7 +392,7 @@ async fn the_original_answers_for_a_locale_whose_build_delays_no_other() {
     let mut other = PgConnection::connect(site.postgres().url())
         .await
         .expect("a session");
-    let lock = sqlx::raw_sql("BEGIN; LOCK TABLE stanchion_catalog.locale_synonyms");
+    let lock = sqlx::raw_sql("BEGIN; LOCK TABLE stanchion_catalog.synonyms");
     lock.execute(&mut other).await.expect("a lock");
     change_french(&server, json!({"status": "public"})).await;
 

@@ -119,7 +119,7 @@ async fn a_missed_search_is_counted_and_fixed_on_postgres() {
 async fn damaged_synonyms_do_not_stop_the_search() {
     let site = Site::on_sqlite().await;
     let database = site.connect();
-    let damage = "INSERT INTO stanchion_catalog_synonyms VALUES (1, 1, 'product = thing')";
+    let damage = "INSERT INTO stanchion_catalog_synonyms VALUES ('', 1, 'product = thing')";
     database.execute_batch(damage).expect("an edit by hand");
     let server = Server::with_key(site.serve()).await;
     server.logs("the stored synonyms are invalid").await;

@@ -109,7 +109,7 @@ impl Server {
 
     /// Waits until the metrics contain `text`.
     pub(crate) async fn wait_for_metric(&self, text: &str) {
-        let is_shown = || async { self.text("/metrics").await.contains(text) };
+        let is_shown = || async { self.scrape().await.contains(text) };
         patiently(text, DEADLINE, is_shown).await;
     }
 

@@ -199,7 +199,7 @@ async fn a_check_reports_the_effect_of_a_redis_failover() {
 async fn a_redis_without_free_memory_is_down_and_fails_the_check() {
     let site = Site::on_sqlite().await;
     let redis = Redis::start(RedisOptions::default()).await;
-    let server = Server::start(on_redis(site.serve(), &redis)).await;
+    let server = Server::with_key(on_redis(site.serve(), &redis)).await;
     let up = |state: u8| format!("stanchion_dependency_up{{dependency=\"redis\"}} {state}\n");
     server.wait_for_metric(&up(1)).await;
     redis.command(&["CONFIG", "SET", "maxmemory", "1"]).await;

@@ -9,8 +9,12 @@ use stanchion_kernel::{Clock, Entropy};
 use stanchion_store::{Backend, Statement, Store, StoreConfig, StoreError};
 use stanchion_testkit::{SqliteFile, in_repository};
 
-/// Directories with statements that run once for each command.
-const RUN_ONCE: [&str; 2] = ["/src/backup/", "store/src/migrate/"];
+/// Paths of statements that run once for each command.
+const RUN_ONCE: [&str; 3] = [
+    "/src/backup/",
+    "store/src/migrate/",
+    "store/src/feed/first_unread",
+];
 
 /// The Rust and SQL files in each crate's `src`, with their paths below `crates`.
 fn sources() -> Vec<(String, String)> {
@@ -45,10 +49,7 @@ fn has_extension(path: &str, extension: &str) -> bool {
 
 /// All statements that are written for SQLite alone, with their paths.
 fn statements() -> Vec<(PathBuf, String)> {
-    let fill = |sql: &str| {
-        sql.replace("{uncounted}", stanchion_catalog::UNTRACKED_SQLITE)
-            .replace("{never}", "32503680000000000")
-    };
+    let fill = |sql: &str| sql.replace("{uncounted}", stanchion_catalog::UNTRACKED_SQLITE);
     let mut statements = Vec::new();
     for (name, text) in sources() {
         if RUN_ONCE.iter().any(|directory| name.contains(directory)) {

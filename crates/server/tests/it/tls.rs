@@ -7,7 +7,7 @@ use stanchion_testkit::{
     Certificate, Process, assert_contains, free_port, http_builder, patiently,
 };
 
-use crate::process::{DEADLINE, fail, stanchion, succeed};
+use crate::process::{Arguments as _, DEADLINE, fail, stanchion, succeed};
 use crate::server::Server;
 use crate::site::Site;
 
@@ -44,7 +44,7 @@ async fn a_renewed_certificate_is_used_without_a_restart() {
     let [first, second, third] = std::array::from_fn(|_| Certificate::for_loopback());
     write(site.path(), &first);
     let process = with_tls(site.path(), free_port()).arg("serve");
-    let server = Server::start(process).await;
+    let server = Server::start(process.with_metrics_listener()).await;
     assert!(is_served(&server, &first).await && !is_served(&server, &second).await);
     write(site.path(), &second);
     server.running.hang_up();
@@ -63,8 +63,7 @@ async fn a_renewed_certificate_is_used_without_a_restart() {
         is_served(&server, &third)
     })
     .await;
-    let metrics = get(&server, &third, "/metrics").await;
-    let metrics = metrics.expect("a response").text().await.expect("a body");
+    let metrics = server.scrape().await;
     assert!(metrics.contains("stanchion_tls_certificate_expiry_timestamp_seconds"));
     server.stop().await;
 }

@@ -166,10 +166,35 @@ async fn a_csv_file_waits_for_the_one_before() {
 #[tokio::test]
 async fn csv_cells_of_short_lines_fit() {
     let target = Target::start().await;
-    let file = format!("{HEADER}lamp,Lamp,1,\"{}\",\n", "a\n".repeat(MIB));
+    let file = format!("{HEADER}lamp,Lamp,1,\"{}\",\n", "a\n".repeat(MIB / 2));
     let response = target.send(1, CSV, "text/csv", file).await;
-    target.assert_fits(8);
+    target.assert_fits(1);
     assert_contains(&response, "\"created\":1");
+}
+
+/// Imports a file whose `#` stands for a description with a large inline image.
+async fn import_large_description(file: &str) -> String {
+    let target = Target::start().await;
+    let image = "QUJD".repeat(small_or_large(10, 15) * MIB / 4);
+    let html = format!("<p>Soft<img src='data:image/png;base64,{image}'>");
+    let file = file.replace('#', &html);
+    let response = target.send(1, CSV, "text/csv", file).await;
+    let growth = target.peak().saturating_sub(target.idle) >> 20;
+    assert!(growth < 50, "{growth} MiB");
+    response
+}
+
+#[tokio::test]
+async fn a_description_that_fills_its_row_takes_less_than_50_mib() {
+    let response = import_large_description(&format!("{HEADER}lamp,Lamp,1,\"#\",\n")).await;
+    assert_contains(&response, "\"created\":1");
+}
+
+#[tokio::test]
+async fn a_description_that_fills_its_line_takes_less_than_50_mib() {
+    let line = json!({"sku": "A", "name": "A", "regular_price": 1, "description_html": "#"});
+    let response = import_large_description(&line.to_string()).await;
+    assert_contains(&response, "more than 2 MiB");
 }
 
 #[tokio::test]
@@ -201,8 +226,8 @@ async fn csv_variants_with_a_large_gallery_fit() {
 async fn ndjson_lines_of_the_largest_size_fit() {
     let target = Target::start().await;
     let objects = vec!["{\"\":0}"; 54_000].join(",");
-    let text = "a".repeat(15 * MIB);
-    let line = format!("{{\"sku\":\"A\",\"name\":\"{text}\",\"unknown\":[{objects}]}}\n");
+    let texts = json!(vec!["a".repeat(MIB); 15]);
+    let line = format!("{{\"sku\":\"A\",\"categories\":{texts},\"unknown\":[{objects}]}}\n");
     let responses = target
         .send(STREAMS, "/v1/catalog/import", NDJSON, line)
         .await;

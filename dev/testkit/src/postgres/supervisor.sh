@@ -52,6 +52,13 @@ follow() {
     as_owner "$bin/pg_basebackup" -D "$data" -h 127.0.0.1 -p "$1" -U postgres --write-recovery-conf --checkpoint=fast --no-sync
 }
 
+# Replaces the stopped cluster with a new one of the same version, through pg_upgrade.
+upgrade() (
+    cd "$directory" && mv data old && initialize "$1" &&
+        as_owner "$bin/pg_upgrade" -b "$bin" -B "$bin" -d old -D data -U postgres --no-sync &&
+        as_owner cp old/postgresql.conf data
+)
+
 start() {
     as_owner "$bin/pg_ctl" -D "$data" -l "$directory/server.log" -w -t 60 start
 }
@@ -117,6 +124,7 @@ while read -r command argument; do
         save) respond save "$argument" ;;
         restore) respond restore "$argument" ;;
         follow) respond follow "$argument" ;;
+        upgrade) respond upgrade "$argument" ;;
         start) respond start ;;
         stop) respond stop fast ;;
         crash) respond crash ;;

@@ -47,11 +47,9 @@ pub(super) fn costs(section: &LimiterSection, detection: Option<Duration>) -> Ve
         format!("  lost node: {lost}"),
         format!("  {}", settings(section, &config)),
     ];
-    let entries = section
-        .limits
-        .iter()
-        .filter(|entry| entry.enabled && !entry.shadow);
-    let limits = entries.filter_map(|entry| entry.limit(section.backend).ok());
+    let entries = section.active_limits().into_iter();
+    let entries = entries.filter(|entry| !entry.shadow);
+    let limits = entries.filter_map(|entry| entry.limit().ok());
     lines.extend(
         limits
             .filter(|limit| !limit.is_local() && !limit.is_durable())

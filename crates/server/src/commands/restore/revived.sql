@@ -37,4 +37,4 @@ SELECT 'limits', name, tokens || ' tokens in ' || (period_us / 1e6) || ' s' FROM
 UNION ALL
 SELECT 'overrides', name, tokens || ' tokens in ' || (period_us / 1e6) || ' s for ' || key FROM stanchion_limiter_overrides
 UNION ALL
-SELECT 'webhooks', name, 'paused; continues with the event feed.gap' FROM stanchion_events_webhooks
+SELECT 'webhooks', name, 'paused; continues with feed.gap and its waiting events' FROM stanchion_events_webhooks

@@ -22,7 +22,7 @@ on_both_databases! {
 }
 
 /// Creates 150 products for 10.00, and returns a request that raises their prices by a cent.
-async fn two_batches(shop: &Shop) -> Value {
+pub(crate) async fn two_batches(shop: &Shop) -> Value {
     let rows: Vec<_> = (0..150)
         .map(|n| format!("S-{n},Lamp {n},10.00\n"))
         .collect();
@@ -110,8 +110,7 @@ async fn a_preview_has_one_entry_with_old_and_new_prices_for_each_product(shop: 
         shop.preview(&body).await["products"].take()
     };
 
-    let sale =
-        json!({"type": "start_sale", "basis_points": 5000, "starts_at": "2090-01-01T00:00:00Z"});
+    let sale = json!({"type": "start_sale", "basis_points": 5000, "starts_at": "2090-01-01T00:00:00Z", "force": true});
     let products = preview(sale).await;
     assert_eq!(each(&products, "/id"), ids);
     for (pointer, expected) in [

@@ -6,11 +6,14 @@ use stanchion_testkit::{Fetch as _, Pending as _, on_both_databases, problem};
 use stanchion_web::auth::Scope;
 
 use super::prior_prices::{END_SALES, START_SALES, move_sale_date};
+use crate::markets::put_market;
 use crate::shop::Shop;
 use crate::world::each;
 
 on_both_databases! {
     a_sale_category_follows_the_start_and_the_end_of_a_sale
+    a_category_is_hidden_until_its_rule_matches_an_active_product
+    a_sale_in_a_public_market_publishes_a_sale_category
     a_rule_publishes_its_category_and_nothing_else
     a_rule_is_kept_replaced_removed_and_undone
 }
@@ -61,6 +64,65 @@ async fn a_sale_category_follows_the_start_and_the_end_of_a_sale(shop: Shop) {
     assert_eq!(listed().await, json!(["assigned"]));
 }
 
+async fn public_keys(shop: &Shop) -> Value {
+    each(&public(shop, "categories").await["items"], "/key")
+}
+
+async fn a_category_is_hidden_until_its_rule_matches_an_active_product(shop: Shop) {
+    shop.create("lamp", json!({})).await;
+    let draft = json!({"status": "draft", "attributes": {"tags": "aurora"}});
+    shop.create("draft", draft).await;
+    let paths = [
+        "/v1/categories/spring",
+        "/v1/categories/spring-aurora",
+        "/v1/search?category=spring&facet=category",
+        "/v1/search?category=spring-aurora&facet=category",
+    ];
+    let responses = async || {
+        let mut responses = vec![public_keys(&shop).await];
+        for path in paths {
+            let response = shop.visit_latest(path).await;
+            responses.push(if response.status().is_success() {
+                response.json().await.unwrap()
+            } else {
+                json!(response.status().as_u16())
+            });
+        }
+        responses
+    };
+    let without_category = responses().await;
+    let rule = json!({"all": ["attribute=tags:aurora"]});
+    create_category(&shop, "Spring%2FAurora", rule).await;
+    assert_eq!(responses().await, without_category);
+
+    shop.patch("/v1/products/draft", json!({"status": "active"}))
+        .await;
+    let launched = responses().await;
+    assert_eq!(launched[0], json!(["Spring", "Spring/Aurora", "lamps"]));
+    assert_eq!(launched[1]["name"], "Spring");
+    assert_eq!(launched[2]["name"], "Aurora");
+    assert_eq!(launched[3]["category"]["name"], "Spring");
+    assert_eq!(launched[4]["category"]["name"], "Aurora");
+
+    shop.patch("/v1/products/draft", json!({"status": "draft"}))
+        .await;
+    assert_eq!(responses().await, without_category);
+}
+
+async fn a_sale_in_a_public_market_publishes_a_sale_category(shop: Shop) {
+    shop.create("regular", json!({})).await;
+    let market =
+        |status| json!({"currency": "SEK", "rate": "11", "follows_sales": false, "status": status});
+    put_market(&shop, "se", market("draft")).await;
+    let reduced = json!({"se": {"regular_price": 900, "sale": {"price": 500}}});
+    shop.create("lamp", json!({"markets": reduced})).await;
+    create_category(&shop, "Sale", json!({"all": ["on_sale=true"]})).await;
+    assert_eq!(public_keys(&shop).await, json!(["lamps"]));
+
+    put_market(&shop, "se", market("public")).await;
+    assert_eq!(public_keys(&shop).await, json!(["Sale", "lamps"]));
+}
+
 async fn a_rule_publishes_its_category_and_nothing_else(shop: Shop) {
     let tags = json!({"tags": "secret"});
     let draft = json!({"status": "draft", "attributes": tags, "categories": ["Deals/secret"]});
@@ -72,10 +134,10 @@ async fn a_rule_publishes_its_category_and_nothing_else(shop: Shop) {
         json!({"private_attributes": {"tags": "secret", "margin": 9}}),
     )
     .await;
-    let keys = async || each(&public(&shop, "categories").await["items"], "/key");
+    let keys = || public_keys(&shop);
     assert_eq!(keys().await, json!(["lamps"]));
 
-    let rule = json!({"any": ["attribute=tags:secret", "attribute_min=margin:1", "category=Deals/secret"]});
+    let rule = json!({"any": ["attribute=tags:secret", "attribute_min=margin:1", "category=Deals/secret", "attribute=season:new"]});
     create_category(&shop, "Deals%2FNew", rule.clone()).await;
     shop.patch("/v1/categories/Deals%2FNew", json!({"featured": [draft]}))
         .await;
@@ -85,18 +147,21 @@ async fn a_rule_publishes_its_category_and_nothing_else(shop: Shop) {
         shop.get("/v1/categories").await["items"][1].get("rule"),
         None
     );
+    assert_eq!(keys().await, json!(["lamps"]));
+    shop.create("launched", json!({"attributes": {"season": "new"}}))
+        .await;
     assert_eq!(keys().await, json!(["Deals", "Deals/New", "lamps"]));
 
     let mut responses = vec![
         public(&shop, "categories").await,
         public(&shop, "categories/deals-new").await,
     ];
-    for slug in ["deals", "deals-new"] {
+    for (slug, total) in [("deals", 0), ("deals-new", 1)] {
         let search =
             format!("search?category={slug}&status=active&status=draft&facet=category&facet=*");
         let page = public(&shop, &search).await;
         assert_eq!(page["category"]["slug"], slug);
-        assert_eq!(page["total"], 0);
+        assert_eq!(page["total"], total);
         assert_eq!(page["unmatched_filters"], json!([]));
         responses.push(page);
     }
@@ -233,14 +298,24 @@ async fn every_invalid_condition_is_named() {
 }
 
 #[tokio::test]
-async fn a_rule_of_a_later_release_adds_nothing_and_survives_an_edit() {
+async fn a_damaged_rule_adds_nothing_until_it_is_replaced() {
     let shop = Shop::start().await;
     shop.create("a", json!({})).await;
     create_category(&shop, "Sale", json!({"all": ["price_min=0"]})).await;
     shop.execute(r#"UPDATE stanchion_catalog.categories SET rule = '{"all":["price_min=0","new=true"]}' WHERE key = 'Sale'"#).await;
-    shop.patch(SALE, json!({"name": "Offers"})).await;
+    // The change of another category makes the search read them all again.
+    create_category(&shop, "Other", json!({"all": ["price_min=0"]})).await;
+    assert_eq!(skus(&shop, "search?category=other").await, json!(["a"]));
     assert_eq!(skus(&shop, "search?category=sale").await, json!([]));
     assert_eq!(shop.get(SALE_DETAILS).await["rule"]["all"][1], "new=true");
+
+    let rename = shop.overwrite(Method::PATCH, SALE);
+    let rename = rename.json(&json!({"name": "Offers"})).fetch();
+    let refused = rename.refused(422, "validation").await;
+    assert_eq!(refused["errors"][0]["pointer"], "/rule/all/1");
+    shop.patch(SALE, json!({"rule": {"all": ["price_min=0"]}}))
+        .await;
+    assert_eq!(skus(&shop, "search?category=sale").await, json!(["a"]));
 }
 
 #[tokio::test]

@@ -21,7 +21,7 @@ on_both_databases! {
     simultaneous_first_requests_with_one_key_are_one_action
     an_edit_does_not_join_an_action_that_was_undone
     an_action_key_lasts_an_hour_however_many_edits_follow
-    the_history_of_a_later_release_is_tolerated
+    a_damaged_entry_or_task_changes_nothing_and_blocks_no_other
     every_route_that_changes_the_catalog_is_recorded
 }
 
@@ -203,23 +203,30 @@ async fn an_action_key_lasts_an_hour_however_many_edits_follow(shop: Shop) {
     assert_eq!(save(json!({"cost": 4})).await, second);
 }
 
-async fn the_history_of_a_later_release_is_tolerated(shop: Shop) {
-    let id = shop
-        .create("a", json!({"seo_title": "Lamp", "cost": 5}))
-        .await;
-    let delete = json!({"operation": {"type": "delete"}, "product_ids": [id]});
+async fn a_damaged_entry_or_task_changes_nothing_and_blocks_no_other(shop: Shop) {
+    let motto = shop.create("a", json!({"seo_title": "Lamp"})).await;
+    let duty = shop.create("b", json!({"cost": 5})).await;
+    let intact = shop.create("c", json!({})).await;
+    let delete = json!({"operation": {"type": "delete"}, "product_ids": [motto, duty, intact]});
     let deletion = shop.run(delete.clone()).await;
-    shop.execute("UPDATE stanchion_catalog.changes SET diff = replace(replace(diff, 'seo_title', 'motto'), 'cost', 'duty')")
+    shop.execute(r#"UPDATE stanchion_catalog.changes SET diff = replace(replace(diff, 'seo_title', 'motto'), '"cost":5', '"duty":5')"#)
         .await;
     let restore = shop.undo(&deletion).await;
-    assert_eq!(each(&restore["skips"], "/field"), json!(["motto"]));
+    assert_eq!(
+        each(&restore["skips"], "/name"),
+        json!(["Lamp a", "Lamp b"])
+    );
+    assert_eq!(shop.variants("/sku").await, json!(["c"]));
 
     shop.execute(
-        "UPDATE stanchion_catalog.run_items SET skips = replace(skips, 'irreversible', 'embargo')",
+        r#"UPDATE stanchion_catalog.run_items SET skips = replace(skips, 'refused', 'embargo') WHERE skips LIKE '%"name":"Lamp a"%'"#,
     )
     .await;
     let path = format!("/v1/actions/{}/skipped", id_of(&restore));
-    assert_eq!(shop.get(&path).await["items"][0]["reason"], "refused");
+    assert_eq!(
+        each(&shop.get(&path).await["items"], "/name"),
+        json!(["Lamp b"])
+    );
 
     assert_eq!(
         shop.request(Method::POST, "/v1/actions")
@@ -232,7 +239,7 @@ async fn the_history_of_a_later_release_is_tolerated(shop: Shop) {
         .await;
     shop.finish().await;
     assert_eq!(shop.last_action().await["progress"]["finished"], false);
-    assert_eq!(shop.variants("/sku").await, json!(["a"]));
+    assert_eq!(shop.variants("/sku").await, json!(["c"]));
 }
 
 async fn every_route_that_changes_the_catalog_is_recorded(shop: Shop) {

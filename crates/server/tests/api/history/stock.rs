@@ -3,7 +3,7 @@
 use reqwest::Method;
 use serde_json::{Value, json};
 use stanchion_kernel::Timestamp;
-use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
+use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases, problem};
 use stanchion_web::auth::Scope;
 
 use super::decisions::delete_as_action;
@@ -15,6 +15,7 @@ on_both_databases! {
     the_products_of_a_wrong_file_leave_the_shop
     an_undo_subtracts_the_difference_and_sold_units_stay_sold
     an_undo_moves_the_stock_once
+    an_undo_must_say_what_becomes_of_the_stock
     a_late_count_does_not_apply_an_undo_again
     an_undone_count_no_longer_hides_late_reports
     a_count_time_returns_with_its_units
@@ -650,4 +651,33 @@ async fn quantities_in_the_history_need_the_scopes_of_the_stock(shop: Shop) {
     let changes = shop.get_as(&editor, &path).fetch().ok().await;
     assert_eq!(changes["items"][0]["kind"], "created");
     assert_eq!(changes["items"][0].get("stock"), None);
+}
+
+async fn an_undo_must_say_what_becomes_of_the_stock(shop: Shop) {
+    let stocked = shop.create("a", json!({"stock": {"on_hand": 10}})).await;
+    let repriced = shop.create("b", json!({})).await;
+    shop.create("c", json!({"stock": {"on_hand": 40}})).await;
+    let import = import_stock(&shop, "sku,price,quantity\na,1.00,100\nb,1.00,\n").await;
+    let deletion = delete_as_action(&shop, "/v1/products/c").await;
+    let undecided = |action: &Value, products: Value| {
+        let operation = json!({"type": "undo", "action_id": action["id"]});
+        json!({"operation": operation, "product_ids": products})
+    };
+    for body in [
+        undecided(&import, Value::Null),
+        undecided(&import, json!([stocked, repriced])),
+        undecided(&deletion, Value::Null),
+    ] {
+        let response = shop.send(Method::POST, "/v1/actions", body).await;
+        assert_eq!(response.status(), 409);
+        problem(response, "stock-choice-required").await;
+    }
+    assert_eq!(shop.last_action().await, deletion);
+
+    shop.run(undecided(&import, json!([repriced]))).await;
+    assert_eq!(shop.variants("/regular_price").await, json!([100, 4999]));
+    shop.undo(&import).await;
+    assert_eq!(units_on_hand(&shop, "a").await, 100);
+    shop.run(with_stock(&import)).await;
+    assert_eq!(units_on_hand(&shop, "a").await, 10);
 }

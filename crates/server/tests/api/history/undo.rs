@@ -9,7 +9,7 @@ use super::decisions::delete_as_action;
 use super::undoing;
 use crate::product_saves::PHOTO;
 use crate::shop::Shop;
-use crate::world::each;
+use crate::world::{each, merged};
 
 on_both_databases! {
     an_undo_keeps_later_changes_and_can_be_undone
@@ -19,6 +19,10 @@ on_both_databases! {
     deleted_products_are_restored_unless_their_skus_are_in_use
     changes_of_variants_and_categories_are_undone
     a_deleted_image_is_restored_once_with_its_caption_and_its_variants
+    no_removal_of_a_disabled_variant_publishes_its_image
+    a_save_deletes_its_images_only_if_it_succeeds
+    no_undo_publishes_the_image_of_a_disabled_variant
+    an_undo_unlinks_a_public_image_unless_its_variant_was_disabled_since
     an_undo_respects_names_that_have_a_new_meaning
     an_undo_ignores_the_intermediate_values_of_its_action
     an_action_is_marked_as_far_as_its_undo_has_reached
@@ -322,6 +326,142 @@ async fn a_deleted_image_is_restored_once_with_its_caption_and_its_variants(shop
         .await;
     let expired = shop.undo(&again).await;
     assert_eq!(each(&expired["skips"], "/reason"), json!(["irreversible"]));
+}
+
+async fn no_removal_of_a_disabled_variant_publishes_its_image(shop: Shop) {
+    let product = "/v1/products/a";
+    shop.create("a", json!({})).await;
+    let secret = json!({"sku": "secret", "regular_price": 1, "enabled": false});
+    shop.patch(product, json!({"variants": [secret]})).await;
+    let addition = shop.last_action().await;
+    let id = id_of(&shop.get(product).await["variants"][1]).to_owned();
+    let upload = shop
+        .request(Method::POST, &format!("{product}/images?variant={id}"))
+        .header("content-type", "image/jpeg");
+    assert_eq!(upload.body(PHOTO).status().await, 202);
+    let image = id_of(&shop.get(product).await["images"][0]).to_owned();
+
+    let variant = format!("/v1/variants/{id}");
+    let deletion = shop.overwrite(Method::DELETE, &variant);
+    assert_eq!(deletion.status().await, 422);
+    let patch = json!({"remove_variants": [id]});
+    let (status, problem) = shop.call(Method::PATCH, product, &patch).await;
+    assert_eq!(status, 422);
+    assert!(problem["errors"].to_string().contains(&image), "{problem}");
+    let line = json!({"slug": "a", "remove_variants": [id]});
+    for query in ["dry_run=true", ""] {
+        let import = shop.request(Method::POST, &format!("/v1/catalog/import?{query}"));
+        let report = import.body(line.to_string()).read_text().await;
+        assert!(report.contains(&image), "{report}");
+    }
+    assert_eq!(shop.undo(&addition).await["change_count"], 0);
+    let page = shop.visit_latest(product).ok().await;
+    assert_eq!(page["images"], json!([]));
+
+    // A client can delete the image first, and then save with the version that it has read.
+    let read = shop.request(Method::GET, product).fetch().await;
+    delete_as_action(&shop, &format!("/v1/images/{image}")).await;
+    let save = shop
+        .request(Method::PATCH, product)
+        .header("if-match", &read.headers()["etag"]);
+    assert_eq!(save.json(&patch).status().await, 200);
+}
+
+/// Creates the product `a` with a second variant, and returns that variant's id.
+async fn with_second_variant(shop: &Shop, enabled: bool) -> String {
+    shop.create("a", json!({})).await;
+    let second = json!({"sku": "b", "regular_price": 1, "enabled": enabled});
+    shop.patch("/v1/products/a", json!({"variants": [second]}))
+        .await;
+    id_of(&shop.get("/v1/products/a").await["variants"][1]).to_owned()
+}
+
+/// Uploads the only image of `a`, and returns its id.
+async fn upload_photo(shop: &Shop, query: &str) -> String {
+    let upload = shop
+        .request(Method::POST, &format!("/v1/products/a/images{query}"))
+        .header("content-type", "image/jpeg");
+    assert_eq!(upload.body(PHOTO).status().await, 202);
+    id_of(&shop.get("/v1/products/a").await["images"][0]).to_owned()
+}
+
+/// Returns the number of images of `a` that an editor sees, and the number that shoppers see.
+async fn count_images(shop: &Shop) -> [usize; 2] {
+    let all = shop.get("/v1/products/a").await;
+    let public = shop.visit_latest("/v1/products/a").ok().await;
+    [all, public].map(|page| page["images"].as_array().unwrap().len())
+}
+
+async fn a_save_deletes_its_images_only_if_it_succeeds(shop: Shop) {
+    let product = "/v1/products/a";
+    let variant = with_second_variant(&shop, false).await;
+    let image = upload_photo(&shop, &format!("?variant={variant}")).await;
+    shop.create("taken", json!({})).await;
+    let removal = json!({"remove_variants": [variant], "remove_images": [image, image]});
+    for (mistake, status) in [
+        (json!({"name": ""}), 422),
+        (json!({"remove_images": [image, variant]}), 422),
+        // Only the transaction finds this one, after it has deleted the image.
+        (json!({"slug": "taken"}), 409),
+    ] {
+        let body = merged(removal.clone(), &mistake);
+        assert_eq!(shop.call(Method::PATCH, product, &body).await.0, status);
+        assert_eq!(count_images(&shop).await, [1, 0]);
+    }
+
+    assert_eq!(shop.patch(product, removal).await["images"], json!([]));
+    assert_eq!(count_images(&shop).await, [0, 0]);
+    let undo = shop.undo(&shop.last_action().await).await;
+    assert_eq!(undo["skips"], json!([]));
+    assert_eq!(count_images(&shop).await, [1, 0]);
+
+    let restored = each(&shop.get(product).await["images"], "/id");
+    let saved = shop.put(product, json!({"remove_images": restored})).await;
+    assert_eq!(saved["variants"][1]["image_ids"], json!([]));
+    assert_eq!(count_images(&shop).await, [0, 0]);
+}
+
+async fn no_undo_publishes_the_image_of_a_disabled_variant(shop: Shop) {
+    let variant = with_second_variant(&shop, false).await;
+    let image = upload_photo(&shop, &format!("?variant={variant}")).await;
+    shop.undo(&shop.last_action().await).await;
+    assert_eq!(count_images(&shop).await, [1, 0]);
+
+    let deletion = delete_as_action(&shop, &format!("/v1/images/{image}")).await;
+    let removal = delete_as_action(&shop, &format!("/v1/variants/{variant}")).await;
+    let undo = shop.undo(&deletion).await;
+    assert_eq!(each(&undo["skips"], "/reason"), json!(["missing"]));
+    assert_eq!(count_images(&shop).await, [0, 0]);
+
+    shop.undo(&removal).await;
+    assert_eq!(shop.undo(&deletion).await["skips"], json!([]));
+    assert_eq!(count_images(&shop).await, [1, 0]);
+}
+
+async fn an_undo_unlinks_a_public_image_unless_its_variant_was_disabled_since(shop: Shop) {
+    let variant = format!("/v1/variants/{}", with_second_variant(&shop, true).await);
+    let image = upload_photo(&shop, "").await;
+    let link = async || {
+        shop.patch(&variant, json!({"image_ids": [image]})).await;
+        shop.last_action().await
+    };
+    let linking = link().await;
+    shop.patch(&variant, json!({"enabled": false})).await;
+    let undo = shop.undo(&linking).await;
+    assert_eq!(each(&undo["skips"], "/field"), json!(["image_ids"]));
+    assert_eq!(count_images(&shop).await, [1, 0]);
+
+    shop.patch(&variant, json!({"image_ids": []})).await;
+    assert_eq!(shop.undo(&link().await).await["skips"], json!([]));
+    assert_eq!(count_images(&shop).await, [1, 1]);
+
+    // An image that shoppers saw needs no variant to come back.
+    shop.patch(&variant, json!({"enabled": true, "image_ids": [image]}))
+        .await;
+    let deletion = delete_as_action(&shop, &format!("/v1/images/{image}")).await;
+    delete_as_action(&shop, &variant).await;
+    assert_eq!(shop.undo(&deletion).await["skips"], json!([]));
+    assert_eq!(count_images(&shop).await, [1, 1]);
 }
 
 async fn an_undo_respects_names_that_have_a_new_meaning(shop: Shop) {

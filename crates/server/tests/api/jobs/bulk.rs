@@ -1,6 +1,8 @@
 use futures_util::future::join_all;
 use serde_json::{Value, json};
+use stanchion_store::query::Query;
 use stanchion_testkit::{Fetch as _, Pending as _, on_both_databases};
+use stanchion_web::auth::Scope;
 
 use super::client::{Client, fence};
 use crate::world::merged;
@@ -11,6 +13,8 @@ on_both_databases! {
     an_invalid_item_does_not_prevent_the_completion_of_other_jobs
     jobs_are_enqueued_together_with_a_result_for_each
     a_retried_bulk_enqueue_creates_no_jobs
+    a_retry_with_another_api_key_enqueues_nothing
+    a_forbidden_bulk_enqueue_blocks_no_other_caller
     invalid_bulk_requests_are_rejected
     an_item_that_the_parser_rejects_is_named_by_its_index
 }
@@ -129,6 +133,56 @@ async fn a_retried_bulk_enqueue_creates_no_jobs(client: Client) {
     }
     assert_eq!(responses[0], responses[1]);
     assert_eq!(client.count("/v1/jobs").await, 3);
+}
+
+async fn a_retry_with_another_api_key_enqueues_nothing(client: Client) {
+    let rotated = client.world.key(&[Scope::JobsEnqueue]).await;
+    let send = |api_key: &str, path: &str, key: &str, body: &Value| {
+        let request = client.world.post_as(api_key, path);
+        request.header("idempotency-key", key).json(body)
+    };
+    let job = json!({"kind": "greet", "queue": "mail"});
+    let unique = merged(job.clone(), &json!({"unique": {"key": "customer-7"}}));
+    for (path, key, body) in [
+        ("/v1/jobs", "1", job.clone()),
+        ("/v1/jobs", "2", unique),
+        ("/v1/jobs/bulk", "3", json!({"jobs": [job]})),
+    ] {
+        let first = send(&client.worker, path, key, &body).read_json().await;
+        // A refusal leaves the idempotency key unused, so it is repeated.
+        for _attempt in 0..2 {
+            let retry = send(&rotated, path, key, &body).fetch();
+            retry.refused(422, "already-applied").await;
+        }
+        let again = send(&client.worker, path, key, &body).read_json().await;
+        assert_eq!(again, first);
+    }
+    assert_eq!(client.count("/v1/jobs").await, 3);
+
+    let other = json!({"kind": "greet", "queue": "fax"});
+    let unrelated = send(&rotated, "/v1/jobs", "1", &other).fetch();
+    unrelated.created().await;
+
+    // Release 0.4 stored only the caller's own idempotency key.
+    let forget = "DELETE FROM stanchion_store.idempotency WHERE caller LIKE 'request:%'";
+    let forget = Query::new("test", forget).execute(&client.world.store);
+    forget.await.unwrap();
+    let retry = send(&client.worker, "/v1/jobs", "1", &job).fetch().await;
+    assert_eq!(retry.headers()["idempotent-replayed"], "true");
+    assert_eq!(client.count("/v1/jobs").await, 4);
+}
+
+async fn a_forbidden_bulk_enqueue_blocks_no_other_caller(client: Client) {
+    let scopes = [Scope::JobsEnqueue, Scope::CatalogWrite];
+    let entitled = client.world.key(&scopes).await;
+    let args = json!({"sku": "A", "key": "lamp.jpg"});
+    let body = json!({"jobs": [{"kind": "image.import", "queue": "images", "args": args}]});
+    for (api_key, field) in [(&client.worker, "problem"), (&entitled, "id")] {
+        let request = client.world.post_as(api_key, "/v1/jobs/bulk");
+        let request = request.header("idempotency-key", "7").json(&body);
+        let response = request.read_json().await;
+        assert!(!response["results"][0][field].is_null(), "{response}");
+    }
 }
 
 async fn invalid_bulk_requests_are_rejected(client: Client) {

@@ -73,7 +73,7 @@ async fn a_limited_key_reaches_no_job_of_another_queue(client: Client) {
             "retry",
             "discard",
         ] {
-            let body = if action == "retry" {
+            let body = if ["cancel", "retry", "discard"].contains(&action) {
                 json!({})
             } else {
                 fence(job)

@@ -7,7 +7,7 @@ use stanchion_web::auth::Scope;
 
 use super::put_locale;
 use crate::shop::Shop;
-use crate::world::{each, header};
+use crate::world::each;
 
 on_both_databases! {
     a_deleted_product_or_category_returns_with_its_translations
@@ -165,10 +165,7 @@ async fn only_editors_who_ask_get_translations_and_can_send_them_back() {
     shop.patch(LAMP, json!({"cost": 1})).await;
     for path in [LAMP, LAMPS] {
         assert_eq!(shop.get(path).await.get("translations"), None);
-        let mut newer = details(&shop, path).await;
-        newer["translations"]["fr"]["badge"] = json!("Neuf");
-        let saved = put(&shop, path, &newer).await;
-        assert_eq!(header(&saved, "ignored-fields"), "/translations/*/badge");
+        let saved = put(&shop, path, &details(&shop, path).await).await;
         assert_eq!(saved.status(), StatusCode::OK);
         assert!(!saved.text().await.unwrap().contains("translations"));
     }

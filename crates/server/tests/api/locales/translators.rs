@@ -302,6 +302,10 @@ async fn a_damaged_translators_file_changes_nothing() {
             file.replace(",current,", ",translation,").into_bytes(),
             "one column `translation`",
         ),
+        (
+            file.replace("wattsé", &"w".repeat(1 << 21)).into_bytes(),
+            "row 10: a cell has more than 1 MiB",
+        ),
         (latin1, "CSV UTF-8"),
         (b"PK\x03\x04".to_vec(), "save it as CSV"),
         (Vec::new(), "not CSV"),

@@ -191,7 +191,7 @@ async fn a_preview_names_the_prices_that_a_sale_raises_at_once(shop: Shop) {
     let later = "2090-01-01T00:00:00Z";
     for (fields, expected, example) in [
         (
-            json!({"basis_points": 7000, "starts_at": later}),
+            json!({"basis_points": 7000, "starts_at": later, "force": true}),
             json!([2000, 2000]),
             json!(["a: 10.00 to 20.00"]),
         ),
@@ -207,7 +207,7 @@ async fn a_preview_names_the_prices_that_a_sale_raises_at_once(shop: Shop) {
         ),
         // Until its own sale starts, `b` keeps the shop's.
         (
-            json!({"basis_points": 6000, "market": "jp", "starts_at": later}),
+            json!({"basis_points": 6000, "market": "jp", "starts_at": later, "force": true}),
             json!([4000, null]),
             json!(["a in jp: 3900 to 4000"]),
         ),
@@ -265,7 +265,7 @@ async fn an_import_warns_if_a_new_sale_raises_a_price_at_once(shop: Shop) {
             None,
         ),
     ] {
-        let report = try_import(&shop, "?dry_run=true", file).await;
+        let report = try_import(&shop, "?dry_run=true&force=true", file).await;
         let summary = &report.last().unwrap()["summary"];
         assert_eq!(summary["updated"], 1, "{report:?}");
         let text = json!(report).to_string();

@@ -8,7 +8,7 @@ use stanchion_web::auth::Scope;
 
 use super::put_market;
 use crate::shop::Shop;
-use crate::world::{each, header, merged, product};
+use crate::world::{each, merged, product};
 
 on_both_databases! {
     a_write_changes_only_the_markets_that_it_names
@@ -281,29 +281,15 @@ async fn a_different_price_starts_a_new_sale_in_a_market() {
 }
 
 #[tokio::test]
-async fn an_entry_that_is_sent_back_can_have_unknown_fields() {
+async fn a_market_can_have_the_key_market() {
     let shop = Shop::start().await;
     create_lamp(&shop).await;
     // As a key, the name of a view's marker is ordinary data.
     put_market(&shop, "market", json!({"currency": "EUR"})).await;
     let mut page = shop.get(DETAILS).await;
-    page["variants"][0]["markets"]["market"] = json!({"regular_price": 7, "badge": "New"});
-    let saved = shop.send(Method::PUT, PAGE, page).await;
-    assert_eq!(
-        header(&saved, "ignored-fields"),
-        "/variants/*/markets/*/badge"
-    );
+    page["variants"][0]["markets"]["market"] = json!({"regular_price": 7});
+    shop.send(Method::PUT, PAGE, page).ok().await;
     assert_eq!(stored_entries(&shop).await["market"]["regular_price"], 7);
-}
-
-#[tokio::test]
-async fn the_variant_routes_still_ignore_unknown_parameters() {
-    let shop = Shop::start().await;
-    let variant_path = create_lamp(&shop).await;
-    let path = format!("{variant_path}?cache_buster=1");
-    let variant = shop.get(&path).await;
-    shop.send(Method::PUT, &path, variant).ok().await;
-    shop.patch(&path, json!({"cost": 1})).await;
 }
 
 async fn a_new_variant_stays_out_of_a_market_that_sells_none_of_the_others(shop: Shop) {

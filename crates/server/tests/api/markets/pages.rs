@@ -191,7 +191,8 @@ async fn a_route_of_the_catalog_honors_a_market_or_rejects_it() {
             route.access.scope(),
             Some(Scope::CatalogRead | Scope::CatalogWrite)
         );
-        if !route.unsupported_views.contains(&"market") {
+        let mut parameters = route.query_parameters.iter().flatten();
+        if parameters.any(|name| name == "market") {
             honoring.push(route.name());
         } else if is_catalog && route.path.starts_with("/v1/") {
             let path = format!("{}?m%61rket=ch", route.path);

@@ -2,9 +2,10 @@
 
 use reqwest::{Method, RequestBuilder};
 use serde_json::{Value, json};
-use stanchion_store::query::Query;
+use stanchion_store::Backend;
 use stanchion_testkit::{Fetch as _, Pending as _, id_of, on_both_databases};
 use stanchion_web::auth::{ApiKey, Scope};
+use stanchion_web::keys::MIGRATIONS;
 
 use super::shop::{Browser, PASSWORD, person};
 use crate::guard;
@@ -15,7 +16,8 @@ const NEW_PASSWORD: &str = "walnut comet harbor";
 
 on_both_databases! {
     keys_manage_nothing_after_their_owner_has_lost_authority
-    keys_of_people_whom_the_previous_release_removed_manage_nothing
+    an_upgrade_orphans_the_unmarked_keys_of_former_owners
+    an_upgrade_removes_the_password_of_a_groups_member
     a_link_ends_with_the_key_that_created_it
     a_key_can_reset_the_password_of_its_own_creator
     an_orphaned_key_is_marked_and_cannot_block_the_audit_log
@@ -193,10 +195,11 @@ async fn an_orphaned_key_is_marked_and_cannot_block_the_audit_log(shop: Shop) {
     assert_eq!(read("/v1/audit-log").await, 200);
 }
 
-async fn keys_of_people_whom_the_previous_release_removed_manage_nothing(shop: Shop) {
+async fn an_upgrade_orphans_the_unmarked_keys_of_former_owners(shop: Shop) {
     shop.world.product(&shop.key, "LAMP", "active").await;
     let ann = shop.join("ann", "owner").await;
-    // Release 0.2 changes only the person's row.
+    let anns = Kept::by(&shop, &ann, "friend-of-ann").await;
+    // Release 0.2 changed only the person's row.
     for (name, sql) in [
         (
             "max",
@@ -209,15 +212,38 @@ async fn keys_of_people_whom_the_previous_release_removed_manage_nothing(shop: S
     ] {
         let owner = shop.join(name, "owner").await;
         let kept = Kept::by(&shop, &owner, &format!("friend-of-{name}")).await;
-        Query::new("old_release", sql)
-            .execute(&shop.world.store)
-            .await
-            .unwrap();
+        shop.execute(sql).await;
+        repeat_backfill(&shop).await;
         kept.assert_only_sells(&shop, &ann).await;
         if name == "eve" {
             set_role(&shop, &owner, "owner").await;
             kept.assert_only_sells(&shop, &ann).await;
         }
+    }
+    let child = shop.post_as(&anns.keys[0], "/v1/keys");
+    child.json(&all_scopes()).fetch().created().await;
+}
+
+async fn an_upgrade_removes_the_password_of_a_groups_member(shop: Shop) {
+    shop.join("ann", "owner").await;
+    shop.join("ed", "editor").await;
+    // Release 0.2 could set the password of anyone.
+    shop.execute("UPDATE stanchion_web.people SET role_group = 'editors' WHERE name = 'ed'")
+        .await;
+    repeat_backfill(&shop).await;
+    assert_eq!(shop.sign_in("ed", PASSWORD).status().await, 401);
+    assert_eq!(shop.sign_in("ann", PASSWORD).status().await, 201);
+}
+
+/// Applies the migration that repairs the people and API keys of earlier releases again.
+async fn repeat_backfill(shop: &Shop) {
+    let steps = match shop.world.store.backend() {
+        Backend::Sqlite(_) => MIGRATIONS.sqlite,
+        Backend::Postgres(_) => MIGRATIONS.postgres,
+    };
+    let step = steps.iter().find(|step| step.name == "backfill").unwrap();
+    for statement in step.sql.trim_end().split_terminator(';') {
+        shop.execute(statement).await;
     }
 }
 

@@ -9,6 +9,7 @@ use crate::world::{World, merged, product};
 
 on_both_databases! {
     a_kit_follows_its_components
+    a_six_pack_is_sold_out_with_five_cans
     a_kit_is_edited_renamed_and_deleted
     invalid_bundles_change_nothing
 }
@@ -78,6 +79,33 @@ async fn a_kit_follows_its_components(world: World) {
     shop.settle(&last, "release").ok().await;
     shop.receive("LAMP", 1).await;
     shop.assert_availability("KIT", "in_stock").await;
+    shop.assert_sound().await;
+}
+
+async fn a_six_pack_is_sold_out_with_five_cans(world: World) {
+    let shop = stock_shop(world).await;
+    shop.receive("LAMP", 7).await;
+    shop.create_product(kit("PACK", &one_line("LAMP", 2))).await;
+    shop.edit_product("PACK", json!({"components": one_line("LAMP", 6)}))
+        .ok()
+        .await;
+    shop.assert_availability("PACK", "in_stock").await;
+
+    // None of these steps changes the level of the component itself.
+    let cart = shop.create_reservation("LAMP", 2).await;
+    shop.assert_availability("PACK", "sold_out").await;
+    shop.reserve(None, one_line("PACK", 1))
+        .refused(409, "insufficient-stock")
+        .await;
+    shop.settle(&cart, "release").ok().await;
+    shop.assert_availability("PACK", "in_stock").await;
+    shop.amend("/v1/stock/LAMP", json!({"backorder_limit": 2}))
+        .ok()
+        .await;
+    for level in ["backorder", "sold_out"] {
+        shop.create_reservation("LAMP", 2).await;
+        shop.assert_availability("PACK", level).await;
+    }
     shop.assert_sound().await;
 }
 

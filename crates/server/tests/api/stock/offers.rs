@@ -140,7 +140,7 @@ async fn saving_the_settings_again_repairs_a_row_without_the_default(world: Worl
     let settings = json!({"low_stock": 0, "safety_stock": 2});
     put_settings(&shop, settings.clone()).await;
     shop.receive("LAMP", 5).await;
-    // As if release 0.2 had created the row, long after the settings were saved.
+    // The row lacks the default, long after the settings were saved.
     for sql in [
         "UPDATE stanchion_stock.settings SET recheck_at = NULL",
         "UPDATE stanchion_stock.stock SET safety_stock = 0",

@@ -3,7 +3,7 @@
 use reqwest::{Method, Response};
 use serde_json::{Value, json};
 use stanchion_kernel::Timestamp;
-use stanchion_testkit::{Fetch as _, Pending as _, eventually, on_both_databases};
+use stanchion_testkit::{Fetch as _, Pending as _, eventually, id_of, on_both_databases};
 
 use super::shop::{one_line, stock_shop};
 use crate::shop::Shop;
@@ -13,6 +13,7 @@ on_both_databases! {
     an_order_is_confirmed_shipped_in_parts_reduced_moved_canceled_and_returned
     a_late_payment_is_confirmed_if_its_products_can_still_be_sold
     an_order_and_the_history_follow_a_renamed_product
+    a_sku_that_fits_two_lines_must_name_its_line
     a_report_that_a_count_has_seen_or_that_is_refused_changes_no_quantity
 }
 
@@ -232,6 +233,79 @@ async fn an_order_and_the_history_follow_a_renamed_product(world: World) {
         ["LAMP", "received", 5],
     ]);
     assert_eq!(json!(history), expected);
+    shop.assert_sound().await;
+}
+
+async fn a_sku_that_fits_two_lines_must_name_its_line(world: World) {
+    let shop = stock_shop(world).await;
+    shop.receive("LAMP", 2).await;
+    shop.receive("VASE", 3).await;
+    let cart = json!([{"sku": "LAMP", "quantity": 2}, {"sku": "VASE", "quantity": 3}]);
+    let cart = shop.reserve(None, cart).created().await;
+    let order = format!("/v1/reservations/{}", id_of(&cart));
+    let named = |ordered_as: &str, quantity: i64| json!({"sku": "LAMP", "ordered_as": ordered_as, "quantity": quantity});
+    shop.amend(&order, json!({"lines": [named("LAMP", 1)]}))
+        .invalid_at("/lines")
+        .await;
+    shop.settle(&order, "confirm").ok().await;
+    let step = async |action: &str, body: Value| {
+        let key = stanchion_web::conditional::body_hash(body.to_string().as_bytes());
+        shop.post_once(&format!("{order}/{action}"), Some(&key.to_string()), body)
+            .await
+    };
+    let lamp = json!({"lines": one_line("LAMP", 1)});
+
+    // Only one line has the SKU now, but the other one was ordered with it.
+    for (from, to) in [("LAMP", "LIGHT"), ("VASE", "LAMP")] {
+        shop.edit_product(from, json!({"sku": to})).ok().await;
+    }
+    step("fulfill", lamp.clone())
+        .refused(422, "ambiguous-sku")
+        .await;
+    step("fulfill", json!({"lines": [named("LAMP", 2)]}))
+        .ok()
+        .await;
+    assert_eq!(shop.quantities("LIGHT").await, (0, 0, 0));
+    // Only the vase has units left to ship.
+    step("fulfill", json!({"lines": one_line("LAMP", 2)}))
+        .ok()
+        .await;
+
+    shop.amend(&order, json!({"lines": one_line("LAMP", 2)}))
+        .refused(422, "ambiguous-sku")
+        .await;
+    step("unfulfill", lamp).refused(422, "ambiguous-sku").await;
+    shop.amend(
+        &order,
+        json!({"lines": [named("LAMP", 2), named("VASE", 2)]}),
+    )
+    .ok()
+    .await;
+
+    // Now both lines have the same SKU.
+    assert_eq!(shop.delete_product("LIGHT").await.status(), 204);
+    shop.edit_product("LAMP", json!({"sku": "LIGHT"}))
+        .ok()
+        .await;
+    let returned = |lines: Value| step("returns", json!({"lines": lines, "restock": false}));
+    let refused = returned(one_line("LIGHT", 1))
+        .refused(422, "ambiguous-sku")
+        .await;
+    assert_eq!(
+        refused["lines"],
+        json!([{"sku": "LIGHT", "ordered_as": ["VASE", "LAMP"]}])
+    );
+    returned(json!([{"sku": "LIGHT", "ordered_as": "LAMP", "quantity": 2}]))
+        .ok()
+        .await;
+    let after = returned(one_line("VASE", 1)).ok().await;
+    let totals = json!([
+        {"sku": "LAMP", "ordered": 2, "canceled": 0, "fulfilled": 2, "returned": 2},
+        {"sku": "VASE", "ordered": 3, "canceled": 1, "fulfilled": 2, "returned": 1},
+    ]);
+    assert_eq!(after["totals"], totals);
+    assert_eq!(after["lines"][1]["ordered_as"], "LAMP");
+    assert_eq!(shop.get(&order).await, after);
     shop.assert_sound().await;
 }
 

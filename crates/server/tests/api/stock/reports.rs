@@ -438,7 +438,7 @@ async fn the_stock_has_a_value_and_a_part_without_cost(world: World) {
     assert_eq!(
         rows,
         [
-            "SUM,\"'=1+1;=2+2\",,20,2.50,50.00,EUR",
+            "SUM,\"'=1+1;'=2+2\",,20,2.50,50.00,EUR",
             "LAMP,Lamp LAMP,,3,10.00,30.00,EUR",
             "VASE,Lamp VASE,,7,,,EUR"
         ]
@@ -470,6 +470,7 @@ async fn the_quantity_to_reorder_follows_the_formula(world: World) {
         .await;
     let untracked = shop.create_order("LAMP", 100).await;
     shop.settle(&untracked, "fulfill").ok().await;
+    shop.count(json!({"sku": "LAMP", "on_hand": 10})).await;
     shop.edit_product("LAMP", json!({"track_stock": true}))
         .ok()
         .await;

@@ -11,8 +11,7 @@ use stanchion::backup::{
 use stanchion_kernel::{Clock, Entropy, Ids};
 use stanchion_store::feed::{Change, Kind, append};
 use stanchion_store::objects::{ObjectKey, Objects};
-use stanchion_store::postgres::query;
-use stanchion_store::{Backend, MIGRATIONS, Migration, Migrations, Store, StoreConfig, StoreError};
+use stanchion_store::{MIGRATIONS, Store, StoreConfig, StoreError};
 use stanchion_testkit::{
     DatabaseKind, Fixture, Postgres, TempDir, TestDatabase, assert_matches, on_both_databases,
 };
@@ -21,7 +20,6 @@ use tokio::sync::Notify;
 on_both_databases! {
     an_interrupted_backup_leaves_nothing_and_can_be_repeated
     unreadable_objects_are_reported_and_the_others_are_copied
-    the_next_release_restores_its_data_from_a_backup_of_this_one
     #[ignore = "needs PostgreSQL"]
     an_interrupted_restore_to_sqlite_or_postgres_can_be_repeated
     #[ignore = "needs PostgreSQL"]
@@ -31,18 +29,19 @@ on_both_databases! {
 const SCHEMA: Schema = Schema {
     migrations: &[MIGRATIONS],
     excluded: &[
-        "stanchion_store_feed",
         "stanchion_store_feed_pending",
         "stanchion_store_feed_pruned",
         "stanchion_store_timelines",
         "stanchion_store_collection_pauses",
         "stanchion_store_heartbeats",
+        "stanchion_store_feed.xid",
         "stanchion_store_instance.cluster",
         "stanchion_store_instance.written_by",
     ],
     missing_objects: "SELECT DISTINCT key FROM stanchion_store_object_references
         WHERE key NOT IN (SELECT key FROM archived_objects) ORDER BY key",
     damaged_objects: "SELECT key, bytes FROM archived_objects WHERE bytes = 0",
+    positions: |_| Ok(Vec::new()),
 };
 
 const OBJECTS: u64 = 20;
@@ -199,57 +198,10 @@ async fn unreadable_objects_are_reported_and_the_others_are_copied(source: Sourc
     assert_eq!(missing, ["o-7", "o-7", "o-8"]);
 }
 
-/// A crate of the next release.
-const NEXT: Migrations = Migrations {
-    component: "next",
-    sqlite: &[Migration {
-        version: 1,
-        name: "init",
-        sql: "CREATE TABLE stanchion_next_notes (id BLOB, at_us INTEGER, done INTEGER, body TEXT) STRICT",
-    }],
-    postgres: &[Migration {
-        version: 1,
-        name: "init",
-        sql: "CREATE TABLE stanchion_next.notes (id uuid, at timestamptz, done boolean, body jsonb)",
-    }],
-};
-
-async fn the_next_release_restores_its_data_from_a_backup_of_this_one(source: Source) {
-    source.store.migrate(&[NEXT]).await.unwrap();
-    match source.store.backend() {
-        Backend::Sqlite(sqlite) => {
-            let insert =
-                "INSERT INTO stanchion_next_notes VALUES (zeroblob(16), 1000000, 1, '[7]')";
-            let file = rusqlite::Connection::open(sqlite.path()).unwrap();
-            file.execute_batch(insert).unwrap();
-        }
-        Backend::Postgres(postgres) => {
-            let insert = "INSERT INTO stanchion_next.notes VALUES (repeat('0', 32)::uuid, to_timestamp(1), true, '[7]')";
-            query(insert).execute(postgres.pool()).await.unwrap();
-        }
-    }
-    source.back_up("monday", false).await.unwrap();
-    let next = Schema {
-        migrations: &[MIGRATIONS, NEXT],
-        ..SCHEMA
-    };
-    let read = |file: &rusqlite::Connection| {
-        let all = "SELECT * FROM stanchion_next_notes";
-        let row = file.query_row(all, [], |row| row.try_into());
-        assert_eq!(row, Ok(([0_u8; 16], 1_000_000, true, "[7]".to_owned())));
-        Ok(())
-    };
-    let backup = Archive::open(source.path("monday").to_str().unwrap(), &[]).unwrap();
-    let directory = source.directory.path();
-    let mut ignore = drop;
-    let checked = backup.restore(None, &next, directory, read, &mut ignore);
-    checked.await.unwrap();
-}
-
 fn missing_key(event: Event) -> Option<String> {
     match event {
         Event::Missing(key) => Some(key),
-        Event::Objects(_) | Event::Unknown(_) => None,
+        Event::Objects(_) => None,
     }
 }
 

@@ -18,11 +18,16 @@ async fn used_tokens_move_to(databases: &[&str]) {
     let quota = json!({"burst": 9, "quota": {"period": "month", "time_zone": time_zone_at_noon()}});
     server.put("/v1/limits/plan", quota).await;
     // The quota's buckets are named after its creation, which this change must not hide.
-    server.put("/v1/limits/plan", json!({"burst": 5})).await;
+    server
+        .put("/v1/limits/plan", json!({"burst": 7, "plans": {"free": 5}}))
+        .await;
     let slow =
         json!({"burst": 5, "rate": {"tokens": 1, "period_seconds": 86_400}, "durable": true});
     server.put("/v1/limits/resets", slow).await;
-    let checks = ["plan", "resets"].map(|limit| json!({"limit": limit, "key": "ada"}));
+    let checks = [
+        json!({"limit": "plan", "key": "ada", "plan": "free"}),
+        json!({"limit": "resets", "key": "ada"}),
+    ];
     for check in &checks {
         server.post("/v1/limits/check", check.clone()).await;
     }
@@ -39,6 +44,11 @@ async fn used_tokens_move_to(databases: &[&str]) {
             let decision = server.post("/v1/limits/check", check.clone()).await;
             assert_eq!(decision["remaining"], remaining, "{check} in {next}");
         }
+        let usage = server.get("/v1/limits/plan/usage").await;
+        assert_eq!(
+            usage["items"],
+            json!([{"key": "ada", "used": 5 - remaining}])
+        );
         database = next;
     }
 }

@@ -36,17 +36,17 @@ INSERT INTO stanchion_catalog_markets VALUES ('li', 'CHF', 'private', '0.9400000
 UPDATE stanchion_catalog_variants SET markets = '{"li":{"sale":{"price":1,"ends_at":"2100-01-01T00:00:00Z"}}}',
     markets_change_at_us = 4102444800000000 WHERE sku = 'TENT';
 INSERT INTO stanchion_catalog_former_markets VALUES ('li', 'draft', '0.9', 5, 0, 1, 1, 1700000000000001, 1700000000000002);
-INSERT INTO stanchion_catalog_synonyms (id, version, phrases) VALUES (1, 2, '[["Mütze","Haube"]]');
-INSERT INTO stanchion_catalog_search_misses (q, dropped_words, count, last_counted_at_us)
-VALUES ('grünes zelt', '["grunes"]', 3, unixepoch() * 1000000);
+INSERT INTO stanchion_catalog_synonyms (locale, version, phrases) VALUES ('', 2, '[["Mütze","Haube"]]');
+INSERT INTO stanchion_catalog_search_misses (locale, q, dropped_words, count, last_counted_at_us)
+VALUES ('', 'grünes zelt', '["grunes"]', 3, unixepoch() * 1000000);
 INSERT INTO stanchion_catalog_locales VALUES ('fr', 'draft', '{"color":{"values":{"Grün":"Vert"}}}', 2, 1700000000000002);
 UPDATE stanchion_catalog_products SET translations = '{"fr":{"name":"Tente légère","originals":{"name":"0123456789abcdef"}}}';
 UPDATE stanchion_catalog_categories SET translations = '{"fr":{"name":"Été","originals":{}}}';
-INSERT INTO stanchion_catalog_locale_synonyms (locale, version, phrases) VALUES ('fr', 2, '[["canapé","sofa"]]');
-INSERT INTO stanchion_catalog_locale_search_misses (locale, q, dropped_words, count, last_counted_at_us)
+INSERT INTO stanchion_catalog_synonyms (locale, version, phrases) VALUES ('fr', 2, '[["canapé","sofa"]]');
+INSERT INTO stanchion_catalog_search_misses (locale, q, dropped_words, count, last_counted_at_us)
 VALUES ('fr', 'tente légère', '["legere"]', 3, unixepoch() * 1000000);
-INSERT INTO stanchion_catalog_runs (action_id, task, phase, next_id, total, done, skipped, canceled_by)
-SELECT max(id), '{"operation":{"type":"delete"},"can_write_off":false}', 'finished', zeroblob(16), 1, 1, 1, 'Zoë'
+INSERT INTO stanchion_catalog_runs (action_id, task, phase, next_id, total, done, skipped, canceled_by, cancel_reason)
+SELECT max(id), '{"operation":{"type":"delete"},"can_write_off":false}', 'finished', zeroblob(16), 1, 1, 1, 'Zoë', 'It was too late.'
 FROM stanchion_catalog_actions;
 INSERT INTO stanchion_catalog_action_keys (author_id, action_key, action_id) VALUES ('key:1', 'save-1', x'ffffffff000070008000000000000001');
 INSERT INTO stanchion_catalog_stock_changes (action_id, product_id, sku, version, name, diff, undone_by)
@@ -57,6 +57,7 @@ VALUES (x'ffffffff000070008000000000000004', x'ffffffff000070008000000000000005'
 INSERT INTO stanchion_catalog_run_items (action_id, product_id, is_refused, skips)
 SELECT action_id, randomblob(16), 1, '[{"name":"Mütze","reason":"refused","detail":"It cannot be changed."}]' FROM stanchion_catalog_runs;
 INSERT INTO stanchion_stock_deleted_skus (variant_id, sku, epoch, last_version) VALUES (x'ffffffff000070008000000000000006', 'GONE', 2, 5);
+INSERT INTO stanchion_stock_uncounted_shipments (sku, epoch, shipped_at_us, locations) VALUES ('GONE', 2, 1700000000000002, 'berlin default');
 INSERT INTO stanchion_stock_sales_settings (id, time_zone) VALUES (1, 'Europe/Berlin');
 -- The high version keeps the servers from changing these rows when they start.
 INSERT OR REPLACE INTO stanchion_stock_times_on_sale

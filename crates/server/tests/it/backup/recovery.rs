@@ -1,4 +1,4 @@
-//! Backups after a rollback, state that a restore revives, and modified backups.
+//! Backups of an older schema, state that a restore revives, and modified backups.
 
 use std::os::unix::fs::symlink;
 
@@ -27,17 +27,17 @@ async fn execute(site: &Site, sql: &str) {
 }
 
 #[tokio::test]
-async fn a_backup_accepts_other_schemas_and_is_recorded_on_sqlite() {
-    a_backup_accepts_other_schemas_and_is_recorded(Site::new()).await;
+async fn a_backup_accepts_an_older_schema_and_is_recorded_on_sqlite() {
+    a_backup_accepts_an_older_schema_and_is_recorded(Site::new()).await;
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
-async fn a_backup_accepts_other_schemas_and_is_recorded_on_postgres() {
-    a_backup_accepts_other_schemas_and_is_recorded(Site::on_empty_postgres().await).await;
+async fn a_backup_accepts_an_older_schema_and_is_recorded_on_postgres() {
+    a_backup_accepts_an_older_schema_and_is_recorded(Site::on_empty_postgres().await).await;
 }
 
-async fn a_backup_accepts_other_schemas_and_is_recorded(site: Site) {
+async fn a_backup_accepts_an_older_schema_and_is_recorded(site: Site) {
     for set in MIGRATIONS {
         // A version in the manifest must mean the same in both databases.
         assert_eq!(set.sqlite.len(), set.postgres.len(), "{}", set.component);
@@ -45,19 +45,25 @@ async fn a_backup_accepts_other_schemas_and_is_recorded(site: Site) {
     site.fail(&["backup", "none"]).await;
     site.succeed(&["migrate"]).await;
     new_key(site.command(&[]), "ops").await;
-    execute(&site, include_str!("other_release.sql")).await;
+    let older = "DROP TABLE stanchion_events.webhooks; DROP TABLE stanchion_events.attempts;
+        DROP TABLE stanchion_events.failed_events; DROP TABLE stanchion_events.location;
+        DELETE FROM stanchion_events.migrations";
+    execute(&site, older).await;
+    let foreign = "CREATE TABLE stanchion_web.copy_of_keys AS SELECT * FROM stanchion_web.keys";
+    execute(&site, foreign).await;
     std::fs::create_dir_all(site.path().join("volume/lost+found")).expect("a volume");
     let backup = site.command(&["backup", "volume", "--json"]);
     let summary = succeed(backup.env("STANCHION_DATABASE__AUTO_MIGRATE", "true")).await;
     assert_contains(&site.fail(&["backup", "volume"]).await, "not empty");
-    assert_contains(&site.succeed(&["migrate"]).await, "applied 1 migration");
+    let applied = format!(
+        "applied {} migrations",
+        stanchion_events::MIGRATIONS.sqlite.len()
+    );
+    assert_contains(&site.succeed(&["migrate"]).await, &applied);
     let rows = rows(&site.path().join("volume"));
-    assert_eq!(rows["stanchion_web_teams"], ["Integer(7) "]);
-    assert_contains(&rows["stanchion_web_keys"][0], "Integer(42)");
-    let (status, restore) = finish(process(site.path(), NEW, &["restore", "volume"])).await;
-    assert!(status.success(), "{}", restore.stderr());
-    assert_contains(&restore.stderr(), "unknown: stanchion_web_keys.team ");
-    assert_contains(&restore.stderr(), "unknown: stanchion_web_teams.id ");
+    assert_eq!(rows["stanchion_web_keys"].len(), 1);
+    assert!(!rows.contains_key("stanchion_web_copy_of_keys"));
+    succeed(process(site.path(), NEW, &["restore", "volume"])).await;
 
     let summary: Value = serde_json::from_str(&summary).expect("JSON");
     let at: Timestamp = serde_json::from_value(summary["created_at"].clone()).expect("a time");
@@ -70,6 +76,9 @@ async fn a_backup_accepts_other_schemas_and_is_recorded(site: Site) {
         execute(&site, "DELETE FROM stanchion_server.last_backup").await;
         site.succeed(&["backup", "--record", "volume"]).await;
     }
+
+    execute(&site, "DROP TABLE stanchion_events.failed_events").await;
+    assert_contains(&site.fail(&["backup", "partial"]).await, "is missing");
 }
 
 #[tokio::test]

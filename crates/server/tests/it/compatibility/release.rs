@@ -82,8 +82,7 @@ impl Release {
             .current_dir(tree));
 
         // `--examples` selects the features of the tests, so that it can reuse their dependencies.
-        // It compiles those again whose version or profile has changed since the release, which for
-        // 0.3.0 is most of them.
+        // It compiles those again whose version or profile has changed since the release.
         let mut cargo = Command::new(env!("CARGO"));
         cargo.args([
             "build",

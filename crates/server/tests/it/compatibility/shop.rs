@@ -16,7 +16,7 @@ use crate::site::Site;
 pub(super) struct SampleShop {
     pub(super) site: Site,
     /// The binary that runs commands.
-    binary: PathBuf,
+    pub(super) binary: PathBuf,
     /// Directory with the configuration and the scripts.
     scripts: PathBuf,
     /// URL of the webhooks' destination.

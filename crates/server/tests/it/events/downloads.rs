@@ -15,9 +15,10 @@ use stanchion_merchant::Products;
 use stanchion_shop::ShopSettings;
 use stanchion_store::Store;
 use stanchion_storefront::CatalogCache;
-use stanchion_testkit::{assert_contains, assert_lacks, eventually, id_of};
+use stanchion_testkit::{Fetch as _, assert_contains, assert_lacks, eventually, id_of};
 use stanchion_web::{Host, HostConfig};
 use tokio::net::TcpListener;
+use tokio::sync::Semaphore;
 
 use crate::deployment::Deployment;
 use crate::process::DEADLINE;
@@ -172,6 +173,72 @@ async fn products_follow_their_lists_and_share_downloads_on_sqlite() {
 #[ignore = "needs PostgreSQL"]
 async fn products_follow_their_lists_and_share_downloads_on_postgres() {
     follow_lists(Deployment::on_postgres(&[ALLOWED, NO_WORKER].concat()).await).await;
+}
+
+#[tokio::test]
+async fn an_image_is_not_added_after_its_variant_was_removed() {
+    // Two hosts that respond only when the test lets them. Each gets one download at a time.
+    let requests = Arc::new(AtomicUsize::new(0));
+    let gate = Arc::new(Semaphore::new(0));
+    let host = async |address: &str| {
+        let counted = Arc::clone(&requests);
+        let waiting = Arc::clone(&gate);
+        let handle = async move || {
+            counted.fetch_add(1, SeqCst);
+            let _turn = waiting.acquire().await;
+            photo(1)
+        };
+        let listener = TcpListener::bind((address, 0)).await.expect("a port");
+        let url = format!("http://{}/1", listener.local_addr().expect("an address"));
+        tokio::spawn(axum::serve(listener, axum::Router::new().fallback(handle)).into_future());
+        url
+    };
+    let listed_url = host("127.0.0.2").await;
+    let single_url = host("127.0.0.3").await;
+
+    let shop = Deployment::on_sqlite(&format!("{ALLOWED}\njobs.concurrency = 4")).await;
+    let product = format!("/v1/products/{}", shop.product("A").await);
+    let secret = json!({"sku": "C", "regular_price": 1, "enabled": false});
+    let saved = shop
+        .ok(Method::PATCH, &product, json!({"variants": [secret]}))
+        .await;
+    let slug = saved["slug"].as_str().expect("a slug");
+    let file = format!("Handle,Variant SKU,Variant Image\n{slug},C,{listed_url}\n");
+    let import = async || {
+        let request = shop.request(Method::POST, "/v1/catalog/import?format=shopify");
+        let report = request.body(file.clone()).read_text().await;
+        assert_contains(&report, r#""waiting":1"#);
+    };
+    import().await;
+    let single = enqueue(&shop, &single_url).await;
+    eventually("both downloads", DEADLINE, async || {
+        requests.load(SeqCst) == 2
+    })
+    .await;
+    let removal = json!({"remove_variants": [saved["variants"][1]["id"]]});
+    shop.ok(Method::PATCH, &product, removal).await;
+    let removal = shop.get("/v1/actions").await["items"][0].take();
+    gate.add_permits(1);
+
+    shop.until(&single, |job| {
+        job["failures"] != 0 || job["state"] == "completed"
+    })
+    .await;
+    let is_done = |page: &Value| page["items"][0]["state"] == "completed";
+    shop.until("/v1/jobs?kind=image.download", is_done).await;
+    assert_eq!(shop.get(&product).await["images"], json!([]));
+
+    // Once the variant is back, the same file brings its image.
+    shop.post(&format!("{single}/cancel"), json!({})).await;
+    let undo = json!({"operation": {"type": "undo", "action_id": removal["id"]}});
+    shop.post("/v1/actions", undo).await;
+    shop.until(&product, |product| product["variants"][1].is_object())
+        .await;
+    import().await;
+    shop.until(&product, |product| {
+        product["variants"][1]["image_ids"][0].is_string()
+    })
+    .await;
 }
 
 async fn follow_lists(shop: Deployment) {

@@ -207,8 +207,8 @@ async fn failed_events_outlast_their_retries_and_are_sent_again_on_request(site:
     let is_set_aside = |status: &Value| status["failed_events"] == 2 && status["backlog"] == 0;
     shop.until(ERP, is_set_aside).await;
 
-    // A day later, the last automatic retry fails.
-    let sql = "UPDATE stanchion_events.failed_events SET retries = 35, retry_at = now()";
+    // A week later, the last automatic retry fails.
+    let sql = "UPDATE stanchion_events.failed_events SET retries = 179, retry_at = now()";
     execute(&shop, Query::new("test", sql)).await;
     let has_ended = |page: &Value| page["items"][0]["retry_at"].is_null();
     let path = format!("{ERP}/failed-events?limit=1");
@@ -270,7 +270,7 @@ async fn a_replay_sends_events_again_and_skips_none(site: Site) {
     action(&shop, "replay", json!({"since": clock.now()})).await;
     hook.respond(|_| Some(204));
     hook.event("product.created", &waiting).await;
-    let days = Duration::from_hours(48);
+    let days = Duration::from_hours(8 * 24);
     for since in [since.saturating_sub(days), since.saturating_add(days)] {
         let body = json!({"since": since});
         assert_eq!(shop.call(Method::POST, &path, &body).await.0, 422);

@@ -18,11 +18,14 @@ media.store = 'file:media'
 media.webp = false";
 
 async fn an_outage_of_the_store_uses_no_attempts(site: Site) {
-    let shop = Deployment::start(site, CONFIG).await;
+    let mut shop = Deployment::start(site, CONFIG).await;
+    shop.set_switch("queue.renditions", false).await;
+    // A claim from before the pause could still take the job, and render it before the outage.
+    shop.server.stop().await;
+    shop.server = shop.serve(shop.command()).await;
     let product = format!("/v1/products/{}", shop.product("A").await);
     let path = |name| shop.site.path().join(name);
     shop.site.write("inbox/lamp.jpg", photo(1));
-    shop.set_switch("queue.renditions", false).await;
     let upload = shop.request(Method::POST, &format!("{product}/images"));
     let (_, upload) = upload.body(photo(2)).status_and_json().await;
 
@@ -41,22 +44,23 @@ async fn an_outage_of_the_store_uses_no_attempts(site: Site) {
         assert_contains(&job["attempts"][0]["message"].to_string(), "`media.store`");
     }
 
-    // A volume that is gone can leave an empty directory, and so can a worker that has tried to
-    // start.
+    // A volume that is gone can leave an empty directory.
     std::fs::create_dir(path("media")).expect("a directory");
     for id in jobs {
-        let has_seen_it = |job: &Value| job["attempts"].to_string().contains("none of the newest");
+        let has_seen_it = |job: &Value| job["attempts"].to_string().contains("this shop's images");
         let has_run = |job: &Value| has_seen_it(job) || job["state"] == "dead";
         let job = shop.until(&format!("/v1/jobs/{id}"), has_run).await;
         assert!(has_seen_it(&job) && job["failures"] == 0, "{job}");
     }
 
-    let metrics = shop.server.text("/metrics").await;
+    let metrics = shop.server.scrape().await;
     assert_lacks(&metrics, r#"outcome="rendered"} 1"#);
 
     std::fs::rename(path("away"), path("media")).expect("a directory");
     for id in jobs {
-        shop.job_in_state(id, "completed").await;
+        let has_ended = |job: &Value| job["state"] == "completed" || job["state"] == "dead";
+        let job = shop.until(&format!("/v1/jobs/{id}"), has_ended).await;
+        assert_eq!(job["state"], "completed", "{job}");
     }
     let is_ready = |product: &Value| (0..2).all(|n| product["images"][n]["state"] == "ready");
     shop.until(&product, is_ready).await;

@@ -362,21 +362,22 @@ async fn a_restored_copy_is_paused_and_then_reports_a_gap(site: Site) {
     let resume = ["events", "resume", "--webhook", "shop"];
     succeed(shop.command().args(resume)).await;
     let original = hook.event("product.created", &id).await;
+    webhook(&shop, |status| status["backlog"] == 0).await;
     succeed(shop.command().args(["backup", "monday"])).await;
     shop.server.stop().await;
 
     let (_, restore) = finish(shop.on_copy().args(["restore", "monday"])).await;
     assert_contains(&restore.stderr(), "run: stanchion events resume");
     shop.server = shop.serve(shop.on_copy()).await;
-    shop.product("B-2").await;
+    let second = shop.product("B-2").await;
     hold("a paused copy sends nothing", Duration::from_secs(1)).await;
-    assert_eq!(webhook(&shop, |_| true).await["paused"], true);
+    let status = webhook(&shop, |_| true).await;
+    assert_eq!(status["paused"], true);
+    assert_eq!(status["backlog"], 2, "the gap and the new product");
     assert_eq!(hook.requests().len(), 1);
     succeed(shop.on_copy().args(["events", "resume"])).await;
     hook.event("feed.gap", "feed").await;
-    let next = hook
-        .event("product.created", &shop.product("C-3").await)
-        .await;
-    let incarnation = |event: &Value| event["id"].to_string().split('-').next().map(str::to_owned);
-    assert_ne!(incarnation(&next), incarnation(&original));
+    // Its entry has the same number as that of the first product.
+    let next = hook.event("product.created", &second).await;
+    assert_ne!(next["id"], original["id"]);
 }

@@ -126,9 +126,9 @@ impl ImagesClient {
         accepted(self.send_image(product, bytes).await).await
     }
 
-    /// Uploads a form with other fields before and after the image.
+    /// Uploads an image in a form.
     pub(super) async fn upload_form(&self, product: &str, bytes: Vec<u8>) -> Value {
-        let body = form(&[("title", b"A lamp"), ("file", &bytes), ("note", b"none")]);
+        let body = form(&[("file", &bytes)]);
         let path = format!("/v1/products/{product}/images");
         let request = self.request(Method::POST, &path).body(body);
         let request = request.header(CONTENT_TYPE, FORM);
@@ -218,7 +218,11 @@ impl ImagesClient {
     /// Returns the files in the object store, without those that describe its owner.
     pub(super) fn stored(&self) -> Vec<PathBuf> {
         let mut files = files(&self.site.path().join("media"));
-        files.retain(|file| !file.ends_with("OWNER") && !file.ends_with("HEARTBEAT"));
+        files.retain(|file| {
+            !["ID", "OWNER", "HEARTBEAT"]
+                .iter()
+                .any(|name| file.ends_with(name))
+        });
         files
     }
 

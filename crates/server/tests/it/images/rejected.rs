@@ -68,6 +68,8 @@ async fn a_request_without_an_image_is_rejected() {
         ("application/xml", whole.clone(), 415),
         ("multipart/form-data", form(&[("file", &whole)]), 400),
         (FORM, form(&[("image", &whole)]), 400),
+        (FORM, form(&[("alt", b"A lamp"), ("file", &whole)]), 400),
+        (FORM, form(&[("file", &whole), ("alt", b"A lamp")]), 400),
         (FORM, b"--border\r\n".to_vec(), 400),
         // The form is rejected because the image does not start early enough, not because the form
         // is too large.

@@ -40,10 +40,7 @@ async fn a_form_creates_all_its_images_or_none() {
     let client = ImagesClient::with_setting("STANCHION_MEDIA__MAX_PER_PRODUCT", "3").await;
     let product = format!("/v1/products/{}", client.product("A-1").await);
     let send = async |files: &[&[u8]]| {
-        let parts: Vec<_> = files
-            .iter()
-            .flat_map(|file| [("file", *file), ("note", b"none")])
-            .collect();
+        let parts: Vec<_> = files.iter().map(|file| ("file", *file)).collect();
         let request = client
             .request(Method::POST, &format!("{product}/images"))
             .body(form(&parts));

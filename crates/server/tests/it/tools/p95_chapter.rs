@@ -61,7 +61,7 @@ async fn the_commands_of_the_p95_chapter_find_a_trace_and_repair_the_incident() 
     assert_eq!(server.status(popular).await, 200);
 
     let queries = blocks("promql");
-    let exposition = server.text("/metrics").await;
+    let exposition = server.scrape().await;
     assert!(metrics_of_expressions(queries.iter().map(String::as_str), &exposition) > 0);
     server.stop().await;
 }

@@ -481,15 +481,15 @@ async function refundEachUnitOnce() {
   assert.deepEqual(await Promise.all(Array.from({ length: 5 }, () => send("order.returned"))), Array(5).fill(204));
   await assertRefunded("€36.00");
 
-  // One event reads three returns, and is overtaken by one that reads four.
+  // One event reads three returns, and another one arrives for a fourth before that read ends.
   await returnMugs(id, 1);
   let held = holdRead();
   const slow = send("order.returned");
   const { deliver } = await held;
   await returnMugs(id, 1);
-  assert.equal(await send("order.confirmed"), 204);
+  const next = send("order.confirmed");
   deliver();
-  assert.equal(await slow, 204);
+  assert.deepEqual(await Promise.all([slow, next]), [204, 204]);
   await assertRefunded("€72.00");
 
   // If the shop cannot read the order, it asks for the event again.
@@ -545,17 +545,20 @@ async function filterByRanges(shopper) {
 
 async function followScheduledSale(shopper) {
   await admin.putCategory("Deals", { rule: { all: ["on_sale=true", "category=Tables"] } });
-  await shopper.finds("/", "header nav a[href$=deals]", "Deals");
-  await shopper.follow("Deals");
-  await shopper.sees("h1, .panel", "Deals", "There is nothing here right now.");
+  const isHidden = async () => {
+    assert.equal((await fetch(`${shopUrl}/categories/deals`)).status, 404);
+    assert.doesNotMatch(await (await fetch(shopUrl)).text(), /categories\/deals/);
+  };
+  await isHidden();
   const { variants } = await admin.getProduct("desk");
   const schedule = (dates) => admin.modifyVariant(variants[0].id, () => ({ sale: { price: 1500, ...dates } }));
   const soon = () => new Date(Date.now() + 2000).toISOString();
   // Until the time has come, each attempt caches the old listing again.
   await schedule({ starts_at: soon() });
   await shopper.finds("/categories/deals", "h1, .card .name", "Deals", "Desk");
+  await shopper.finds("/", "header nav a[href$=deals]", "Deals");
   await schedule({ ends_at: soon() });
-  await shopper.finds("/categories/deals", "h1, .card .name", "Deals");
+  await eventually(isHidden);
 }
 
 async function shopAbroad() {

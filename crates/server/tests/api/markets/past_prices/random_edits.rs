@@ -223,7 +223,8 @@ impl Run {
                 json!({"markets": {key: null}})
             }
         };
-        self.shop.patch(&self.variant_paths[number], patch).await;
+        let path = format!("{}?force=true", self.variant_paths[number]);
+        self.shop.patch(&path, patch).await;
         self.record();
     }
 

@@ -12,8 +12,8 @@ use crate::world::{SOON, header};
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Recipe {
     Guide,
-    /// The guide of release 0.2, which opened a session in any state, and released the cart with
-    /// the `ETag` of an expired session.
+    /// A flawed recipe, which opens a session in any state, and releases the cart with the
+    /// `ETag` of an expired session.
     Release,
 }
 

@@ -170,7 +170,7 @@ impl Deployment {
     /// returns the value.
     pub(super) async fn metric(&self, series: &str, least: f64) -> f64 {
         let read = async || {
-            let text = self.server.text("/metrics").await;
+            let text = self.server.scrape().await;
             let mut lines = text.lines().filter(|line| !line.starts_with('#'));
             let line = lines.find(|line| line.contains(series))?;
             line.rsplit(' ').next()?.parse().ok()

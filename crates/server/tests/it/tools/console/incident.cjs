@@ -88,7 +88,7 @@ async function createShop() {
     "--name",
     "on-call",
     "--scopes",
-    "ops",
+    "ops,metrics:read",
   );
   env.STANCHION_KEY = /stn_[\w-]+/.exec(created)[0];
 }
@@ -262,7 +262,7 @@ async function main() {
   );
   write(
     "prometheus.yml",
-    `scrape_configs: [{ job_name: stanchion, scrape_interval: 2s, static_configs: [{ targets: ["${API}"] }] }]`,
+    `scrape_configs: [{ job_name: stanchion, scrape_interval: 2s, authorization: { credentials: "${env.STANCHION_KEY}" }, static_configs: [{ targets: ["${API}"] }] }]`,
   );
   await start(
     "prometheus.log",

@@ -126,6 +126,27 @@ exports.settings = async (user) => {
   assert.equal(await status(), 401);
   await user.audit();
 
+  await user.press("Create key");
+  await user.dialog.locator("[name=ops]").check();
+  await user.confirm("Create key", { Name: "leaked" });
+  const created = await fetch(`${user.base}/v1/keys`, {
+    method: "POST",
+    headers: {
+      authorization: `Bearer ${await page.locator(".secret").textContent()}`,
+      "content-type": "application/json",
+    },
+    body: JSON.stringify({ name: "backdoor", scopes: ["ops"] }),
+  });
+  assert.equal(created.status, 201);
+  await page.keyboard.press("Escape");
+  await user.press("Revoke", user.row("leaked"));
+  await user.press("Revoke", user.dialog);
+  await user.sees("It has created: backdoor", user.dialog);
+  await user.audit();
+  await page.getByLabel("Keys that it has created").selectOption("revoke");
+  await user.confirm("Revoke");
+  await user.sees("Revoked", user.row("backdoor"));
+
   await user.link("Switches").click();
   await page.getByRole("switch", { name: "imports" }).press("Space");
   await user.confirm("Turn off");

@@ -104,7 +104,7 @@ exports.webhooks = async (user) => {
   receiver.rejectedType = "product.created";
   await user.api("POST", "/v1/products", { ...MUG, sku: "MUG-2", name: "Cup" });
   await user.api("DELETE", `/v1/products/${mug.id}`);
-  await user.sees("They are retried for a day");
+  await user.sees("They are retried for a week");
   assert.equal(receiver.token, "new-token");
   await user.audit();
 

@@ -325,14 +325,27 @@ exports.limits = async (user) => {
   await user.sees("5 each day (Asia/Tokyo)");
   await user.press("Edit", user.row("plan"));
   await user.audit();
-  await user.confirm("Save", { "Tokens each day": 7 });
+  await user.confirm("Save", { "Tokens each day": 7, Plans: "pro = 9" });
   await user.sees("7 each day (Asia/Tokyo)");
   await user.fill({ "Bucket key": "ada" });
   await user.press("Look up");
   await user.sees("Resets in");
+  const check = { limit: "plan", key: "bob", plan: "pro", cost: 8 };
+  await user.api("POST", "/v1/limits/check", check);
+  await user.api("POST", "/v1/limits/check", check);
+  await user.sees("1 denial in all");
+  await user.page.getByLabel("Usage of").selectOption("Yesterday");
+  await user.sees("No tokens were used.");
+  await user.page.getByLabel("Usage of").selectOption("Today");
+  await user.sees("Tokens used");
+  await user.fill({ "Bucket key": "bob" });
+  await user.page.getByLabel("Plan", { exact: true }).selectOption("pro");
+  await user.press("Look up");
+  await user.sees("1 of 9");
+  await user.audit();
   await user.press("Override");
   await user.confirm("Save", { "Tokens each day": 50 });
-  await user.sees("50 of 50");
+  await user.sees("42 of 50");
 };
 
 /** Returns OTLP of requests whose searches became slow 30 seconds ago. They continue into the future, so that the incident stays open. */

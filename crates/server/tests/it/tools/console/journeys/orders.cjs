@@ -322,3 +322,41 @@ exports.orderLink = async (user) => {
   await user.sees(unnamed);
   assert.equal(await user.link("View in shop").count(), 0);
 };
+
+exports.sharedSku = async (user) => {
+  const ids = {};
+  for (const sku of ["MUG", "TENT"]) {
+    const product = await user.api("POST", "/v1/products", {
+      sku,
+      name: `Blue ${sku.toLowerCase()}`,
+      status: "active",
+      regular_price: 1000,
+      currency: "EUR",
+      stock: { on_hand: 1 },
+    });
+    ids[sku] = product.id;
+  }
+  const { id } = await user.api("POST", "/v1/reservations", {
+    lines: Object.keys(ids).map((sku) => ({ sku, quantity: 1 })),
+  });
+  await user.api("POST", `/v1/reservations/${id}/fulfill`, {});
+  await user.api("DELETE", `/v1/products/${ids.MUG}`);
+  await user.api("PATCH", `/v1/products/${ids.TENT}`, { sku: "MUG" });
+  await user.signIn();
+
+  await user.open(`orders/${id}`);
+  await user.press("Return");
+  await user.dialog.getByLabel("Restock at").selectOption("Do not restock");
+  await user.audit();
+  await user.confirm("Save return", {
+    "Units returned: MUG, ordered as MUG": 1,
+  });
+  const { totals } = await user.api("GET", `/v1/reservations/${id}`);
+  assert.deepEqual(
+    totals.map(({ sku, returned }) => [sku, returned]),
+    [
+      ["MUG", 1],
+      ["TENT", 0],
+    ],
+  );
+};

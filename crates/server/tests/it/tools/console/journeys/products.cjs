@@ -316,7 +316,15 @@ exports.sale = async (user) => {
   await user.sees("must be after the start");
   await user.audit();
   await control(user, "Sale end").fill("2090-11-28T00:00");
-  const { sale, price } = await save();
+  // The form asks before the later sale ends the running one.
+  await user.press("Save changes");
+  await user.sees("LAMP from €19.00 to €29.00", user.dialog);
+  await user.audit();
+  await user.press("Cancel", user.dialog);
+  assert.equal((await stored()).price.amount, 1900);
+  await user.press("Save changes");
+  await user.saves(() => user.confirm("End it and save"));
+  const { sale, price } = await stored();
   assert.deepEqual(
     [new Date(sale.starts_at), new Date(sale.ends_at), price.amount],
     [new Date("2090-11-24T04:00Z"), new Date("2090-11-27T19:00Z"), 2900],

@@ -88,7 +88,7 @@ exports.rule = async (user) => {
   await previews("Desk");
 
   await user.press("Save rule");
-  await user.sees("“Autumn” and “Deals”, even while no product matches");
+  await user.sees("“Autumn” and “Deals” whenever an active product matches");
   await user.confirm("Keep editing");
   assert.equal(await ruleOf(user), undefined);
   await user.answers("dismiss", () => user.link("Products").click());

@@ -1,4 +1,4 @@
-//! This build as the old server of a rollout: the next release changes the database while it runs.
+//! The sample shop of this build, which the next release records.
 
 use serde_json::Value;
 use stanchion_testkit::in_repository;
@@ -8,39 +8,23 @@ use super::shop::{SampleShop, current_scripts, read_text, serve, stop};
 use crate::site::Site;
 
 #[tokio::test]
-async fn every_route_survives_new_columns_on_sqlite() {
-    survive_new_columns(Site::new()).await;
+async fn the_sample_shop_finishes_its_work_on_sqlite() {
+    fill_and_finish(Site::new()).await;
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
-async fn every_route_survives_new_columns_on_postgres() {
-    survive_new_columns(Site::on_empty_postgres().await).await;
+async fn the_sample_shop_finishes_its_work_on_postgres() {
+    fill_and_finish(Site::on_empty_postgres().await).await;
 }
 
-async fn survive_new_columns(site: Site) {
+async fn fill_and_finish(site: Site) {
     let shop = SampleShop::current(site).await;
     let api_key = shop.install().await;
-    // With few connections, the second round uses the statements that the first one has prepared.
-    let command = shop
-        .command()
-        .env("STANCHION_DATABASE__MAX_CONNECTIONS", "2");
-    let server = serve(command, &api_key).await;
+    let server = serve(shop.command(), &api_key).await;
     let mut variables = shop.fill(&server, 1).await;
     shop.run("finish.txt", &server, &mut variables).await;
-
-    for table in shop.tables().await {
-        let alter =
-            format!("ALTER TABLE {table} ADD COLUMN added_later text NOT NULL DEFAULT 'new'");
-        shop.site.execute(&alter).await;
-    }
-    let mut variables = shop.fill(&server, 2).await;
-    shop.run("later_release.txt", &server, &mut variables).await;
-    shop.run("finish.txt", &server, &mut variables).await;
     stop(&server).await;
-
-    // A rollback starts the old release on the new schema.
-    stop(&serve(shop.command(), &api_key).await).await;
 }
 
 #[test]
