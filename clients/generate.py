@@ -102,7 +102,9 @@ class Operation:
         # An optional list is a reference in an `allOf`.
         if "allOf" in lines:
             lines = schemas[name_of(lines["allOf"][0])]
-        self.is_cart = name_of(lines.get("items", {})) == "Line"
+        line = name_of(lines.get("items", {}))
+        self.is_cart = line in ("Line", "OrderLine")
+        self.is_order = line == "OrderLine"
         self.read_responses(operation["responses"])
         # A report's own fields are the last part of an `allOf`.
         result = schemas.get(self.result, {})
@@ -164,7 +166,8 @@ def typescript_method(operation: Operation) -> str:
     result = {"text": "string", "stream": "Response"}.get(operation.returns, result)
     path = re.sub(r"{(\w+)}", r"${segment(\1)}", operation.path)
     fields = [f'method: "{operation.method}"', f"path: `{path}`", f'retry: "{operation.retry}"', f'returns: "{operation.returns}"']
-    fields += ["file: body"] if operation.is_file else ["body: cart(body)"] if operation.is_cart else ["body"] if operation.body else []
+    cart = "cart(body, { isOrder: true })" if operation.is_order else "cart(body)"
+    fields += ["file: body"] if operation.is_file else [f"body: {cart}"] if operation.is_cart else ["body"] if operation.body else []
     names = [query["name"] for query in operation.query] + ["ifMatch"] * bool(operation.if_match)
     fields += [f"options: {names}"] if names else []
     comment = "".join(f" * {line}\n" for line in operation.wrapped(130)).replace("*/", "*\\/")
@@ -217,7 +220,8 @@ def python_method(operation: Operation, is_async: bool) -> str:
     elif operation.body:
         annotation = " | ".join(f"types.{name}" for name in [operation.body, *ECHOES.get(operation.id, [])])
         parameters.append(keyword("body", annotation, not operation.is_body_optional))
-        fields.append("body=cart(body)" if operation.is_cart else "body=body")
+        cart = "cart(body, is_order=True)" if operation.is_order else "cart(body)"
+        fields.append(f"body={cart}" if operation.is_cart else "body=body")
     keywords = [keyword(query["name"], python_type(query["schema"]), query.get("required")) for query in operation.query]
     names = [query["name"] for query in operation.query]
     if names:

@@ -15,8 +15,8 @@ from waiting import eventually
 
 ROOT = Path(__file__).resolve().parents[2]
 GUIDES = [f"docs/{name}.md" for name in ["clients", "search", "payments", "jobs", "workers", "limits"]]
-# Patterns that the samples must print, without their quotes and spaces. This one is the payment guide's refund and review.
-OUTPUT = [r"accept.*\{TENT-1:1\}.*\[MUG-1\]"]
+# What the payment guide's samples must print, without quotes and spaces.
+PAYMENT_OUTPUTS = ["accept", "refundschecked"]
 URL = "http://127.0.0.1:8080"
 LANGUAGES = {
     "ts": (
@@ -28,7 +28,14 @@ LANGUAGES = {
 }
 
 
+def check_example_shop() -> None:
+    source = (ROOT / "examples/storefront/lib/refunds.ts").read_text("utf-8")
+    _imports, recipe = source.split("\n\n", 1)
+    assert f"\n\n{recipe}```" in (ROOT / "docs/payments.md").read_text("utf-8"), "the example shop and the guide refund differently"
+
+
 def extract(language):
+    check_example_shop()
     package, ending, prelude = LANGUAGES[language]
     prelude = prelude.replace("URL", URL).replace("KEY", os.environ["KEY"])
     for page in [*GUIDES, f"clients/{package}/README.md"]:
@@ -37,6 +44,8 @@ def extract(language):
         assert samples, f"{page} has no sample in {package}"
         for number, sample in enumerate(samples, 1):
             text = sample if "Stanchion(" in sample else prelude + sample
+            if "class PaidOrder" in sample or "interface PaidOrder" in sample:
+                text += (ROOT / f"clients/tests/refunds/scenario{ending}").read_text("utf-8")
             Path(f"sample_{Path(page).stem}_{number:02}{ending}").write_text(text.replace(URL, os.environ["BASE"]), "utf-8")
 
 
@@ -79,8 +88,8 @@ def run(language):
             output = subprocess.check_output(command, env=environment, text=True, timeout=120)
             print(output, end="", flush=True)
             outputs.append(re.sub(r"['\s]", "", output))
-    for pattern in OUTPUT:
-        assert any(re.search(pattern, output) for output in outputs), f"no sample has printed {pattern}"
+    for expected in PAYMENT_OUTPUTS:
+        assert expected in outputs, f"no sample has printed {expected}"
 
 
 {"extract": extract, "run": run}[sys.argv[1]](sys.argv[2])

@@ -184,15 +184,6 @@ def test_a_shutdown_does_not_wait_forever_for_a_handler_with_a_concurrency_key(q
     queue.job(stuck, state="waiting", failures=0, lost_leases=0)
 
 
-def test_a_job_with_a_concurrency_key_outlives_a_heartbeat_that_reaches_an_older_server(queue, faults):
-    problem = json.dumps({"type": "/problems/validation", "title": "Unknown field", "status": 422})
-    proxy = faults("/heartbeat$", [422, {"content-type": "application/problem+json"}, problem], lease=1)
-    queue.start(url=proxy.url, lease=600)
-    id = queue.begin("slow", key="order-7", seconds=600)
-    queue.job(id, progress={"percent": 50, "message": "working"})
-    assert [json.loads(request["body"]).get("keep_key") for request in proxy.seen()[:2]] == [True, None]
-
-
 def test_reports_are_repeated_until_the_server_has_them(queue, faults):
     proxy = faults("/(complete|fail)$", "429:1", "401", "lose", "pass", "503", "lose")
     queue.start(url=proxy.url)

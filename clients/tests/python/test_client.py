@@ -3,6 +3,7 @@
 import asyncio
 import base64
 import contextlib
+import errno
 import inspect
 import io
 import json
@@ -11,8 +12,12 @@ import os
 import pickle
 import queue
 import socket
+import subprocess
+import sys
 import threading
+import time
 import uuid
+from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from pathlib import Path
@@ -139,6 +144,38 @@ def test_a_new_event_loop_does_not_load_the_certificates_again(monkeypatch):
     asyncio.run(visit())
     monkeypatch.setenv("SSL_CERT_FILE", "missing.pem")
     asyncio.run(visit())
+
+
+def test_a_client_that_is_never_closed_leaves_no_warnings():
+    program = f"""
+import asyncio, gc, stanchion
+
+async def drop():
+    await stanchion.AsyncStanchion({BASE!r}).get_health()
+    gc.collect()
+
+client = stanchion.AsyncStanchion({BASE!r})
+for call in [client.get_health(), client.get_health(), drop()]:
+    asyncio.run(call)
+asyncio.new_event_loop().run_until_complete(client.get_health())
+"""
+    assert subprocess.run([sys.executable, "-c", program], capture_output=True, check=True).stderr == b""
+
+
+def test_a_proxy_from_the_environment_applies(connect, monkeypatch):
+    monkeypatch.setenv("http_proxy", UNREACHABLE)
+    monkeypatch.setenv("no_proxy", "other.example")
+    failure(api.NetworkError, connect(max_retries=0).get_health)
+    monkeypatch.setenv("no_proxy", "127.0.0.1")
+    connect().get_health()
+
+
+def test_a_put_whose_connection_breaks_is_not_repeated(connect, faults):
+    proxy = faults("", "pass", "lose")
+    client = connect(proxy.url)
+    client.get_health()
+    failure(api.UnknownOutcomeError, client.put_limit, unique(), {"rate": {"tokens": 1, "period_seconds": 1}, "burst": 1})
+    assert len(proxy.seen()) == 2
 
 
 def test_mistakes_are_rejected_and_not_ignored(connect):
@@ -521,6 +558,7 @@ def test_the_middleware_limits_an_asgi_application(connect, direct, faults):
         limited("/throttled", faults("", "429").url, fail_open=True),
         limited("/shed", faults("", "503").url, fail_open=True),
         limited("/maintenance", faults("", [200, {}, "{}"]).url),
+        limited("/expensive", BASE, cost=lambda scope: 10**30),
         limited("/wrong", BASE, limit="unknown", fail_open=True),
     ]
     app = Starlette(routes=[Route("/{path}", lambda request: Response())], middleware=middleware)
@@ -529,8 +567,9 @@ def test_the_middleware_limits_an_asgi_application(connect, direct, faults):
             first, second = visitor.get("/limited", headers=headers), visitor.get("/limited", headers=headers)
             assert (first.status_code, second.status_code) == (200, 429)
             assert "r=0" in first.headers["ratelimit"] and int(second.headers["retry-after"]) > 3000
-        expected = {"/closed": 503, "/open": 200, "/throttled": 503, "/shed": 503, "/maintenance": 503, "/wrong": 500}
+        expected = {"/closed": 503, "/open": 200, "/throttled": 503, "/shed": 503, "/maintenance": 503, "/expensive": 422, "/wrong": 500}
         assert {path: visitor.get(path).status_code for path in expected} == expected
+        assert visitor.get("/expensive").json()["violated-policies"] == [limit]
     assert connect().check_limit({"limit": limit, "key": "ann"})["allowed"] is False
 
 
@@ -549,34 +588,168 @@ def test_the_middleware_sees_paths_without_the_root_path():
     assert "option `key`" in str(failure(TypeError, asyncio.run, status_of(app, "/")))
 
 
-def test_a_flood_does_not_make_the_middleware_fail_open(direct):
+def test_the_middleware_takes_the_tokens_of_all_limits_or_of_none_and_a_hook_writes_the_denial(direct):
+    rate, quota = unique(), unique()
+    direct.put_limit(rate, {"rate": {"tokens": 1, "period_seconds": 3600}, "burst": 1})
+    direct.put_limit(quota, {"burst": 2, "plans": {"pro": 3}, "quota": {"period": "month", "time_zone": "UTC"}})
+    plans = {"/both": [rate, quota], "/quota": [quota], "/free": [], "/pro": {"limit": quota, "plan": "pro"}}
+    plans["/gold"] = [rate, {"limit": quota, "plan": "gold"}]
+    app = RateLimitMiddleware(
+        Response(),
+        AsyncStanchion(BASE, api_key=KEY),
+        limit=lambda scope: plans.get(scope["path"]),
+        key=lambda scope: "ann",
+        on_denied=lambda scope, denials: Response(status_code=402 if denials[-1].get("is_quota") else 429),
+        timeout=60,
+    )
+    paths = ["/both", "/both", "/both", "/quota", "/quota", "/both", "/free", "/pro", "/pro"]
+    assert [asyncio.run(status_of(app, path)) for path in paths] == [200, 429, 429, 200, 402, 402, 200, 200, 402]
+    assert failure(api.ProblemError, asyncio.run, status_of(app, "/gold")).status == 422
+    assert "option `limit`" in str(failure(TypeError, asyncio.run, status_of(app, "/unknown")))
+
+
+def test_concurrent_checks_share_a_request_and_each_has_its_own_result(direct, faults):
+    limit, proxy = unique(), faults("")
+    direct.put_limit(limit, {"rate": {"tokens": 1, "period_seconds": 3600}, "burst": 2})
+    client = AsyncStanchion(proxy.url, api_key=KEY)
+
+    async def check_all(checks):
+        calls = [client.check_limit({"limit": limit, "key": key, "cost": cost}) for key, cost in checks]
+        return await asyncio.gather(*calls, return_exceptions=True)
+
+    too_expensive, mistake, too_large, *decisions = asyncio.run(
+        check_all([("ann", 3), ("ann", math.nan), ("x" * 2**21, 1), *[("ann", 1)] * 3])
+    )
+    assert sorted(decision["allowed"] for decision in decisions) == [False, True, True]
+    assert "x-request-id" in headers_of(decisions[0])
+    assert too_expensive.type == "cost-above-burst" and too_expensive.request_id
+    assert isinstance(mistake, ValueError) and isinstance(too_large, api.StanchionError)
+    assert len(proxy.seen()) == 3
+    assert {decision["remaining"] for decision in asyncio.run(check_all([(f"user-{index}", 1) for index in range(250)]))} == {1}
+    assert len(proxy.seen()) == 6
+
+
+def test_threads_share_requests_and_a_stuck_limit_delays_only_its_own_checks(direct):
+    slow, fast = unique(), unique()
+    for limit in [slow, fast]:
+        direct.put_limit(limit, {"rate": {"tokens": 1, "period_seconds": 3600}, "burst": 10})
+    sizes, may_go = [], threading.Event()
+
+    def hold(request):
+        if slow.encode() in request.content:
+            sizes.append(len(json.loads(request.content)["items"]))
+            may_go.wait(240)
+
+    client = Stanchion(BASE, api_key=KEY, timeout=240, http=lambda: httpx.Client(event_hooks={"request": [hold]}))
+    with client, ThreadPoolExecutor(12) as threads:
+        try:
+            checks = [threads.submit(client.check_limit, {"limit": slow, "key": "ann"}) for _ in range(12)]
+            eventually(lambda: [len(group.waiting) for group in list(client._pools.get().batcher._groups.values())] == [10])
+            assert client.check_limit({"limit": fast, "key": "ann"})["allowed"]
+        finally:
+            may_go.set()
+        assert [check.result()["allowed"] for check in checks].count(True) == 10
+    assert sizes == [1, 1, 10]
+
+
+def test_a_check_that_was_given_up_is_not_sent(direct):
     limit = unique()
-    direct.put_limit(limit, {"rate": {"tokens": 1, "period_seconds": 3600}, "burst": 1})
+    direct.put_limit(limit, {"rate": {"tokens": 1, "period_seconds": 3600}, "burst": 9})
 
     async def main():
-        stuck = asyncio.Queue()
+        async with AsyncStanchion(BASE, api_key=KEY, max_connections=1) as client:
+            # It keeps the only slot.
+            download = await client.export_catalog()
+            abandoned, patient = [asyncio.create_task(client.check_limit({"limit": limit, "key": "ann"})) for _ in range(2)]
+            await failure_in(api.NetworkError, client.check_limit({"limit": limit, "key": "ann"}, timeout=0.05))
+            abandoned.cancel()
+            await download.aclose()
+            return await patient
+
+    async def failure_in(kind, call):
+        with pytest.raises(kind):
+            await call
+
+    assert asyncio.run(main())["remaining"] == 8
+    assert direct.check_limit({"limit": limit, "key": "ann", "cost": 0})["remaining"] == 8
+
+
+def test_a_request_ends_when_all_its_checks_are_canceled():
+    async def main():
+        requests = asyncio.Queue()
 
         async def hold(request):
-            """The checks of one visitor wait in this process until the test fails them."""
-            if b"stuck" in request.content:
-                stuck.put_nowait(check := asyncio.Future())
-                await check
+            requests.put_nowait(held := asyncio.Future())
+            await held
 
-        async def admitted(count, meanwhile=None):
-            statuses = asyncio.gather(*(status_of(app, "/stuck") for _ in range(count)))
-            checks = [await asyncio.wait_for(stuck.get(), 120) for _ in range(count)]
-            if meanwhile:
-                assert await status_of(app, "/") == meanwhile
+        async with AsyncStanchion(BASE, http=lambda: httpx.AsyncClient(event_hooks={"request": [hold]})) as client:
+            checks = [asyncio.create_task(client.check_limit({"limit": "api", "key": "ann"})) for _ in range(2)]
+            held = await asyncio.wait_for(requests.get(), 120)
             for check in checks:
-                check.set_exception(httpx.PoolTimeout("timeout"))
-            return (await statuses).count(200)
+                assert not held.done()
+                check.cancel()
+                await asyncio.wait([check])
+            await asyncio.wait([held], timeout=120)
+            assert held.cancelled()
 
-        async with httpx.AsyncClient(event_hooks={"request": [hold]}) as http:
-            client = AsyncStanchion(BASE, api_key=KEY, http=lambda: http)
-            app = RateLimitMiddleware(Response(), client, limit=limit, key=lambda scope: scope["path"], fail_open=True, timeout=60)
-            return [await admitted(15), await admitted(2, meanwhile=200), await admitted(2, meanwhile=429), await admitted(2)]
+    asyncio.run(main())
 
-    assert asyncio.run(main()) == [10, 0, 0, 2]
+
+def test_the_middleware_fails_open_only_while_its_probe_fails(direct):
+    limit = unique()
+    direct.put_limit(limit, {"rate": {"tokens": 1, "period_seconds": 3600}, "burst": 1})
+    checks = []
+
+    def fail(code, stall=0):
+        def raise_error():
+            time.sleep(stall)
+            raise httpx.ConnectError("failed") from OSError(code, "failed")
+
+        return raise_error
+
+    behaviors = {"/healthz": None, "/v1/limits/check/bulk": fail(errno.ETIMEDOUT)}
+
+    class Flaky(httpx.AsyncHTTPTransport):
+        async def handle_async_request(self, request):
+            checks.extend([request] if request.method == "POST" else [])
+            behavior = behaviors[request.url.path]
+            if behavior == "hang":
+                await asyncio.sleep(request.extensions["timeout"]["connect"])
+                raise httpx.ConnectTimeout("timeout")
+            return behavior() if behavior else await super().handle_async_request(request)
+
+    client = AsyncStanchion(BASE, api_key=KEY, http=lambda: httpx.AsyncClient(transport=Flaky()))
+    options = {"limit": limit, "key": lambda scope: "ann", "fail_open": True}
+    patient, hurried = [RateLimitMiddleware(Response(), client, **options, timeout=timeout) for timeout in [math.inf, 1]]
+
+    async def statuses():
+        return set(await asyncio.gather(*(status_of(patient, "/") for _ in range(25))))
+
+    async def main():
+        # A flood makes checks fail, uses up the sockets, or stalls this process.
+        assert await statuses() == {503}
+        behaviors["/healthz"] = fail(errno.EMFILE)
+        assert await statuses() == {503}
+        behaviors["/healthz"] = fail(errno.ETIMEDOUT, stall=0.6)
+        assert await status_of(hurried, "/") == 503
+        behaviors["/healthz"] = "hang"
+        asyncio.get_running_loop().set_default_executor(threads := ThreadPoolExecutor(1))
+        threads.submit((is_idle := threading.Event()).wait, 120)
+        assert await status_of(hurried, "/") == 503
+        is_idle.set()
+
+        behaviors["/healthz"] = fail(errno.ECONNREFUSED)
+        assert await statuses() == {200}
+        checks.clear()
+        assert (await statuses(), checks) == ({200}, [])
+        behaviors["/healthz"] = lambda: httpx.Response(429)
+        async with asyncio.timeout(120):
+            while await statuses() != {503}:
+                await asyncio.sleep(0.05)
+        behaviors["/v1/limits/check/bulk"] = None
+        assert [await status_of(patient, "/") for _ in range(2)] == [200, 429]
+
+    asyncio.run(main())
 
 
 def test_cancelling_an_embedded_worker_returns_its_jobs(direct):

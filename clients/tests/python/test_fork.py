@@ -14,7 +14,7 @@ import pytest
 from starlette.responses import Response
 
 from stanchion import AsyncStanchion, NetworkError, Stanchion
-from stanchion.asgi import MAX_WAITING, RateLimitMiddleware
+from stanchion.asgi import RateLimitMiddleware
 
 BASE, KEY = os.environ["BASE"], os.environ["KEY"]
 
@@ -49,6 +49,21 @@ def test_a_child_neither_uses_nor_closes_the_connections_of_its_parent(http):
         unread.read()
 
 
+def test_a_child_sends_plain_requests_on_its_own_connections():
+    def ports():
+        client.get_health()
+        return {connection.sock.getsockname() for connection in client._pools.get().fast._connections.pool.queue if connection}
+
+    def child():
+        assert ports().isdisjoint(inherited)
+
+    with Stanchion(BASE) as client:
+        inherited = ports()
+        in_child(child)
+        in_child(client.close)
+        assert ports() == inherited
+
+
 def test_a_child_that_keeps_the_event_loop_gets_its_own_connections():
     async def connection():
         download = await client.export_catalog()
@@ -62,10 +77,24 @@ def test_a_child_that_keeps_the_event_loop_gets_its_own_connections():
 
     client = AsyncStanchion(BASE, api_key=KEY)
     with asyncio.Runner() as runner:
+        runner.run(client.get_health())
         inherited = runner.run(connection())
         in_child(child)
         runner.run(client.get_health(max_retries=0))
         runner.run(client.aclose())
+
+
+def test_a_child_that_drops_the_client_leaves_the_connections_to_its_parent():
+    clients = [AsyncStanchion(BASE, max_retries=0)]
+
+    def child():
+        clients.clear()
+        gc.collect()
+
+    with asyncio.Runner() as runner:
+        runner.run(clients[0].get_health())
+        in_child(child)
+        runner.run(clients[0].get_health())
 
 
 def test_a_child_does_not_wait_for_the_slots_and_locks_of_its_parents_threads():
@@ -111,7 +140,7 @@ def test_one_http_client_cannot_serve_two_processes():
         in_child(child)
 
 
-def test_the_unfinished_checks_of_a_parent_are_no_flood_in_its_child():
+def test_the_unfinished_checks_of_a_parent_do_not_hold_up_its_child():
     app = RateLimitMiddleware(Response(), AsyncStanchion("http://127.0.0.1:2"), limit="api", key=lambda scope: "ann", fail_open=True)
 
     def visit():
@@ -125,6 +154,6 @@ def test_the_unfinished_checks_of_a_parent_are_no_flood_in_its_child():
 
     async def main():
         # Tasks start in order, so each visit is waiting for its check at the fork.
-        await asyncio.gather(*(visit() for _ in range(MAX_WAITING)), fork())
+        await asyncio.gather(*(visit() for _ in range(10)), fork())
 
     asyncio.run(main())

@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
+import { closeSync, openSync, readFileSync } from "node:fs";
+import { open } from "node:fs/promises";
 import type { AddressInfo } from "node:net";
 import { Readable } from "node:stream";
 import { test, type TestContext } from "node:test";
@@ -12,7 +13,7 @@ import express from "express";
 import { chromium } from "playwright-core";
 import * as api from "stanchion-client";
 import { etagOf, headersOf, Stanchion } from "stanchion-client";
-import { clientAddress, rateLimit } from "stanchion-client/express";
+import { clientAddress, rateLimit, type LimitChoice } from "stanchion-client/express";
 import { verifyWebhook, WebhookError, type WebhookEvent } from "stanchion-client/webhooks";
 import { Worker } from "stanchion-client/worker";
 
@@ -25,7 +26,7 @@ const unique = () => `n${randomUUID().replaceAll("-", "")}`;
 /** Creates a client whose requests get these faults; see ../proxy.mjs. */
 async function faulty(match: string, ...faults: unknown[]) {
   const { url } = await (await fetch(`${PROXY}/plans`, { method: "POST", body: JSON.stringify({ match, faults }) })).json();
-  const seen = async (): Promise<{ key?: string; ms: number }[]> => (await fetch(url)).json();
+  const seen = async (): Promise<{ key?: string; ms: number; body: string }[]> => (await fetch(url)).json();
   return { client: new Stanchion(url, { apiKey }), seen, url: url as string };
 }
 
@@ -298,6 +299,15 @@ test("retries honor Retry-After and are bounded", async () => {
   assert.equal((await seen()).length, 7);
 });
 
+test("a plain request needs no fetch, and its response may be compressed", async () => {
+  for (let count = 0; count < 5; count += 1) await stocked({ description: "A lamp. ".repeat(200) });
+  const page = await direct.listVariants();
+  assert.ok(page.items.length >= 5);
+  assert.equal(headersOf(page).get("content-encoding"), "gzip");
+  // The headers of `fetch` are immutable.
+  headersOf(page).delete("content-encoding");
+});
+
 test("a timeout or a signal ends a call", async () => {
   const { sku } = await stocked();
   await failure(
@@ -460,6 +470,7 @@ test("the middleware limits an Express application", async (context) => {
   app.use("/throttled", rateLimit((await faulty("", "429")).client, { ...options, failOpen: true }));
   app.use("/shed", rateLimit((await faulty("", "503")).client, { ...options, failOpen: true }));
   app.use("/proxy", rateLimit((await faulty("", [200, {}, "{}"])).client, options));
+  app.use("/expensive", rateLimit(direct, { ...options, cost: () => 1e30 }));
   app.use("/rejected", rateLimit(direct, { ...options, key: () => Promise.reject() }));
   app.use("/wrong", rateLimit(direct, { ...options, limit: "unknown", failOpen: true }));
   const url = await serve(
@@ -473,35 +484,186 @@ test("the middleware limits an Express application", async (context) => {
     assert.ok(Number(second.headers.get("retry-after")) > 3000);
   }
   const statuses = await Promise.all(
-    ["closed", "open", "throttled", "shed", "proxy", "rejected", "wrong"].map(async (path) => (await fetch(`${url}/${path}`)).status),
+    ["closed", "open", "throttled", "shed", "proxy", "expensive", "rejected", "wrong"].map(
+      async (path) => (await fetch(`${url}/${path}`)).status,
+    ),
   );
-  assert.deepEqual(statuses, [503, 200, 503, 503, 503, 500, 500]);
+  assert.deepEqual(statuses, [503, 200, 503, 503, 503, 422, 500, 500]);
+  assert.deepEqual((await (await fetch(`${url}/expensive`)).json())["violated-policies"], [limit]);
   assert.equal((await direct.checkLimit({ limit, key: "ann" })).allowed, false);
 });
 
-test("a flood does not make the middleware fail open", async (context) => {
+test("the middleware takes the tokens of all limits or of none, and a hook writes the denial", async (context) => {
+  const rate = unique();
+  const quota = unique();
+  await direct.putLimit(rate, { rate: { tokens: 1, period_seconds: 3600 }, burst: 1 });
+  await direct.putLimit(quota, { burst: 2, plans: { pro: 3 }, quota: { period: "month", time_zone: "UTC" } });
+  const plans: Record<string, LimitChoice[]> = {
+    "/both": [rate, quota],
+    "/quota": [quota],
+    "/free": [],
+    "/pro": [{ limit: quota, plan: "pro" }],
+    "/gold": [{ limit: quota, plan: "gold" }],
+  };
+  const limited = rateLimit(direct, {
+    limit: (request) => plans[request.path],
+    key: () => "ann",
+    timeoutMs: 60_000,
+    onDenied: (_, response, denials) => response.send(denials.map((denial) => (denial.is_quota ? "upgrade" : "wait")).join()),
+  });
+  const app = express().set("env", "test").use(limited);
+  const url = await serve(
+    context,
+    app.use((_, response) => void response.end("served")),
+  );
+  const results = [];
+  for (const path of ["/both", "/both", "/both", "/quota", "/quota", "/both", "/free"]) {
+    const response = await fetch(url + path);
+    results.push(`${response.status} ${await response.text()}`);
+  }
+  assert.deepEqual(results, ["200 served", "429 wait", "429 wait", "200 served", "429 upgrade", "429 wait,upgrade", "200 served"]);
+  const statuses = [];
+  for (const path of ["/unknown", "/gold", "/pro", "/pro"]) statuses.push((await fetch(url + path)).status);
+  assert.deepEqual(statuses, [500, 500, 200, 429]);
+});
+
+test("concurrent checks share a request, and each has its own result", async () => {
+  const limit = unique();
+  await direct.putLimit(limit, { rate: { tokens: 1, period_seconds: 3600 }, burst: 2 });
+  const { client, seen } = await faulty("");
+  const check = (key: string, cost = 1) => client.checkLimit({ limit, key, cost }).catch((error) => error.type ?? error.name);
+  const odd = [check("ann", 3), check("\ud800"), check("ann", NaN), check("x".repeat(2_000_000))];
+  const decisions = await Promise.all(Array.from({ length: 3 }, () => check("ann")));
+  assert.deepEqual(decisions.map(({ allowed }) => allowed).sort(), [false, true, true]);
+  assert.ok(headersOf(decisions[0]).has("x-request-id"));
+  const [tooExpensive, invalid, mistake, tooLarge] = await Promise.all(odd);
+  assert.deepEqual([tooExpensive, mistake], ["cost-above-burst", "TypeError"]);
+  assert.deepEqual([typeof invalid, typeof tooLarge], ["string", "string"]);
+  assert.equal((await seen()).length, 3);
+  const many = await Promise.all(Array.from({ length: 250 }, (_, index) => check(`user-${index}`)));
+  assert.ok(many.every(({ remaining }) => remaining === 1));
+  assert.equal((await seen()).length, 6);
+});
+
+test("checks of one turn of the event loop share a request, and a smaller batch waits for it", async () => {
+  const limit = unique();
+  await direct.putLimit(limit, { rate: { tokens: 1, period_seconds: 3600 }, burst: 9 });
+  const sizes: number[] = [];
+  let release!: () => void;
+  const released = new Promise<void>((resolve) => (release = resolve));
+  const holding: typeof fetch = async (url, request) => {
+    sizes.push(JSON.parse(`${request?.body}`).items.length);
+    await released;
+    return fetch(url, request);
+  };
+  const client = new Stanchion(BASE, { apiKey, fetch: holding });
+  const checks: Promise<unknown>[] = [];
+  const check = () => checks.push(client.checkLimit({ limit, key: "ann" }));
+  for (let count = 0; count < 3; count += 1) setImmediate(check);
+  await eventually(async () => sizes.length > 0);
+  for (let count = 0; count < 4; count += 1) {
+    check();
+    await new Promise(setImmediate);
+  }
+  release();
+  await Promise.all(checks);
+  assert.deepEqual(sizes, [3, 3, 1]);
+});
+
+test("a stuck limit delays only its own checks, and a check that was given up is not sent", async () => {
+  const slow = unique();
+  const fast = unique();
+  for (const limit of [slow, fast]) await direct.putLimit(limit, { rate: { tokens: 1, period_seconds: 3600 }, burst: 9 });
+  const held: (() => void)[] = [];
+  let isHolding = true;
+  const holding: typeof fetch = async (url, request) => {
+    if (isHolding && `${request?.body}`.includes(slow)) await new Promise<void>((resolve) => held.push(resolve));
+    return fetch(url, request);
+  };
+  const client = new Stanchion(BASE, { apiKey, fetch: holding });
+  const checks = [];
+  for (const count of [1, 2]) {
+    checks.push(client.checkLimit({ limit: slow, key: "ann" }));
+    await eventually(async () => held.length === count);
+  }
+  const controller = new AbortController();
+  const abandoned = failure(RangeError, client.checkLimit({ limit: slow, key: "ann" }, { signal: controller.signal }));
+  checks.push(client.checkLimit({ limit: slow, key: "ann" }));
+  assert.equal((await client.checkLimit({ limit: fast, key: "ann" })).allowed, true);
+  controller.abort(new RangeError());
+  await abandoned;
+  assert.equal(held.length, 2);
+  isHolding = false;
+  for (const release of held) release();
+  await Promise.all(checks);
+  assert.equal((await direct.checkLimit({ limit: slow, key: "ann", cost: 0 })).remaining, 6);
+});
+
+test("a request ends when all its checks are canceled", async () => {
+  const signals: AbortSignal[] = [];
+  const client = new Stanchion(BASE, {
+    fetch: (_, request) => (signals.push(request!.signal!), once(request!.signal!, "abort").then(() => Response.error())),
+  });
+  const controllers = [new AbortController(), new AbortController()];
+  const checks = controllers.map(({ signal }) => failure(RangeError, client.checkLimit({ limit: "api", key: "ann" }, { signal })));
+  await eventually(async () => signals.length === 1);
+  for (const controller of controllers) {
+    assert.equal(signals[0].aborted, false);
+    controller.abort(new RangeError());
+  }
+  await Promise.all(checks);
+  assert.equal(signals[0].aborted, true);
+});
+
+test("the middleware fails open only while its probe fails", async (context) => {
   const limit = unique();
   await direct.putLimit(limit, { rate: { tokens: 1, period_seconds: 3600 }, burst: 1 });
-  // The checks of one visitor wait in this process until the test fails them.
-  const stuck: (() => void)[] = [];
-  const queued: typeof fetch = (url, request) =>
-    `${request?.body}`.includes("stuck") ? new Promise((_, reject) => stuck.push(() => reject(new Error("timeout")))) : fetch(url, request);
-  const options = { limit, failOpen: true, timeoutMs: Infinity, logger: { warn() {} } };
-  const app = express().use(rateLimit(new Stanchion(BASE, { apiKey, fetch: queued }), { ...options, key: (request) => request.path }));
+  let probe: typeof fetch = fetch;
+  let areChecksLost = true;
+  let checks = 0;
+  const fail = (code: string) => () => Promise.reject(new TypeError("fetch failed", { cause: { code } }));
+  const flaky: typeof fetch = (url, request) => {
+    if (`${url}`.endsWith("/healthz")) return probe(url, request);
+    checks += 1;
+    return areChecksLost ? fail("ETIMEDOUT")() : fetch(url, request);
+  };
+  const client = new Stanchion(BASE, { apiKey, fetch: flaky });
+  const options = { limit, key: () => "ann", failOpen: true, logger: { warn() {} } };
+  const app = express();
+  app.use("/patient", rateLimit(client, { ...options, timeoutMs: Infinity }));
+  app.use("/hurried", rateLimit(client, options));
   const url = await serve(
     context,
     app.use((_, response) => void response.end()),
   );
-  const admitted = async (count: number, meanwhile?: () => Promise<unknown>) => {
-    const responses = Array.from({ length: count }, () => fetch(`${url}/stuck`));
-    await eventually(async () => stuck.length === count);
-    await meanwhile?.();
-    stuck.splice(0).forEach((fail) => fail());
-    return (await Promise.all(responses)).filter(({ ok }) => ok).length;
-  };
-  assert.equal(await admitted(15), 10);
-  for (const status of [200, 429]) assert.equal(await admitted(2, async () => assert.equal((await fetch(url)).status, status)), 0);
-  assert.equal(await admitted(2), 2);
+  const visit = async (path = "/patient") => (await fetch(url + path)).status;
+  const statuses = async () => new Set(await Promise.all(Array.from({ length: 25 }, () => visit())));
+
+  // A flood makes checks fail, uses up the sockets, or stalls this process.
+  assert.deepEqual(await statuses(), new Set([503]));
+  probe = fail("EMFILE");
+  assert.equal(await visit(), 503);
+  probe = () => (Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 600), fail("ETIMEDOUT")());
+  assert.equal(await visit("/hurried"), 503);
+
+  // Each of the four threads waits for a writer of the pipe.
+  execSync("mkfifo busy");
+  const readers = Array.from({ length: 4 }, () => open("busy"));
+  probe = (_, request) => once(request!.signal!, "abort").then(fail("ETIMEDOUT"));
+  const status = await visit("/hurried");
+  const writer = openSync("busy", "r+");
+  for (const reader of await Promise.all(readers)) await reader.close();
+  closeSync(writer);
+  assert.equal(status, 503);
+
+  probe = fail("ECONNREFUSED");
+  assert.deepEqual(await statuses(), new Set([200]));
+  const checksBefore = checks;
+  assert.deepEqual([await statuses(), checks], [new Set([200]), checksBefore]);
+  probe = async () => new Response(null, { status: 429 });
+  await eventually(async () => (await visit()) === 503);
+  areChecksLost = false;
+  assert.deepEqual([await visit(), await visit()], [200, 429]);
   const numbered = rateLimit(direct, { limit, key: () => 7 as never });
   assert.match(`${await new Promise((next) => numbered({} as never, {} as never, next))}`, /option "key"/);
 });

@@ -30,8 +30,9 @@ export function clientAddress(request: IncomingMessage, options: AddressOptions)
 
 function networkOf(groups: string[], prefix: number): string {
   const hex = groups.map((group) => group.padStart(4, "0")).join("");
-  const isMappedIPv4 = /^0{20}ffff/.test(hex);
-  if (isMappedIPv4) return Buffer.from(hex.slice(24), "hex").join(".");
+  // A mapped address, or that of a visitor behind NAT64.
+  const endsWithIPv4 = /^(0{20}ffff|0064ff9b0{16})/.test(hex);
+  if (endsWithIPv4) return Buffer.from(hex.slice(24), "hex").join(".");
   // With 6to4, each IPv4 address owns a /48.
   const length = hex.startsWith("2002") ? Math.min(prefix, 48) : prefix;
   const hostBits = BigInt(128 - length);

@@ -1,3 +1,4 @@
+import { LimitChecks, MAX_CONNECTIONS } from "./checks.js";
 import { PreconditionFailedError } from "./errors.js";
 import { Operations } from "./generated/operations.js";
 import type {
@@ -12,11 +13,13 @@ import type {
   VariantItem,
   VariantPatch,
 } from "./generated/schema.js";
-import { backoffMs, etagOf, sleep, uncached } from "./transport.js";
+import { backoffMs, etagOf, sleep, uncached, withHeadersOf } from "./transport.js";
 import type { Idempotent, RequestOptions } from "./transport.js";
 
 /** Maximum number of reads and writes of one `modify…` call. */
 const MAX_ROUNDS = 8;
+/** The options that a check can have and still share its request. */
+const BULK_OPTIONS = ["maxRetries", "signal", "timeoutMs"];
 
 /** Computes a patch from the current state. It can run several times, so it should have no side effects. */
 type Change<Resource, Patch> = (current: Resource) => Patch | Promise<Patch>;
@@ -29,9 +32,17 @@ type Change<Resource, Patch> = (current: Resource) => Patch | Promise<Patch>;
  * const page = await stanchion.searchProducts({ q: "tent" });
  */
 export class Stanchion extends Operations {
-  /** Checks one rate limit. A denial is no error, so look at `allowed`. */
-  checkLimit(check: Check, options?: RequestOptions & Idempotent): Promise<LimitDecision> {
-    return this.checkLimits(check, options) as Promise<LimitDecision>;
+  readonly #checks = new LimitChecks(this, MAX_CONNECTIONS);
+
+  /**
+   * Checks one rate limit. A denial is no error, so look at `allowed`. Concurrent checks of a limit share a request, unless they have
+   * their own headers, idempotency key or `fetchOptions`.
+   */
+  async checkLimit(check: Check, options: RequestOptions & Idempotent = {}): Promise<LimitDecision> {
+    const needsOwnRequest = Object.entries(options).some(([name, value]) => value !== undefined && !BULK_OPTIONS.includes(name));
+    if (needsOwnRequest) return this.checkLimits(check, options) as Promise<LimitDecision>;
+    const { decision, response } = await this.#checks.check({ ...check }, this.timeoutOf(options.timeoutMs), options.signal);
+    return withHeadersOf(response, decision as LimitDecision);
   }
 
   /**

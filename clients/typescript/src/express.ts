@@ -1,28 +1,34 @@
 import { createHash } from "node:crypto";
 import type { Request, RequestHandler, Response } from "express";
+import { LimitChecks, MAX_CONNECTIONS } from "./checks.js";
 import type { Stanchion } from "./client.js";
-import { isOutage, ProblemError, QuotaExceededError } from "./errors.js";
-import { Slots } from "./slots.js";
-import { checkOptions, checkResponse, headersOf } from "./transport.js";
+import { isOutage, ProblemError } from "./errors.js";
+import type { CheckInput, LimitDecision } from "./generated/schema.js";
+import { Outage } from "./outage.js";
+import { checkOptions } from "./transport.js";
 
 export { clientAddress, type AddressOptions } from "./address.js";
 
-/** A request does not fail open if this many checks of its bucket key were already waiting. */
-const MAX_WAITING = 10;
+/** The name of a limit, or that of a quota with the plan whose allowance applies. */
+export type LimitChoice = string | { limit: string; plan?: string };
+
+type Limits = LimitChoice | LimitChoice[];
 
 /** Options of {@link rateLimit}. */
 export interface RateLimitOptions {
-  /** Name of the limit on the server. */
-  limit: string;
+  /** The limits on the server, or a function that chooses them. A request takes its tokens from all of them or from none. */
+  limit: Limits | ((request: Request) => Limits | Promise<Limits>);
   /** Returns the bucket key, such as a customer's id or `clientAddress`. All requests without one share a bucket. */
   key: (request: Request) => string | undefined | Promise<string | undefined>;
   /** Returns the number of tokens that a request takes; default 1. */
   cost?: (request: Request) => number;
-  /** Whether requests pass while Stanchion is unavailable. By default they get 503, and during a flood they always do. */
+  /** Writes the response to a denied request, whose status and headers are already set. `denials` has the limits that denied it. */
+  onDenied?: (request: Request, response: Response, denials: LimitDecision[]) => unknown;
+  /** Whether requests pass while Stanchion is down. By default they get 503, and during a flood they always do. */
   failOpen?: boolean;
-  /** Timeout for a free connection, and then for the check, which is not retried; default one second. */
+  /** Timeout for a check's turn, and then for its decision; default one second. */
   timeoutMs?: number;
-  /** Maximum number of checks that are sent at once; default 100. */
+  /** Maximum number of requests for one set of limits, each with up to 100 checks; default 100. */
   maxConnections?: number;
   /** Gets a warning for each check that fails; default `console`. */
   logger?: Pick<Console, "warn">;
@@ -33,50 +39,74 @@ export interface RateLimitOptions {
  * A mistake, such as an unknown limit or an invalid API key, goes to your error handler even with `failOpen`.
  */
 export function rateLimit(stanchion: Stanchion, options: RateLimitOptions): RequestHandler {
-  checkOptions(options, ["limit", "key", "cost", "failOpen", "timeoutMs", "maxConnections", "logger"]);
-  const { limit, timeoutMs = 1000, maxConnections = 100, logger = console } = options;
+  checkOptions(options, ["limit", "key", "cost", "onDenied", "failOpen", "timeoutMs", "maxConnections", "logger"]);
+  const { timeoutMs = 1000, maxConnections = MAX_CONNECTIONS, logger = console } = options;
+  if (!(timeoutMs > 0)) throw new RangeError("timeoutMs must be more than 0");
   if (!Number.isInteger(maxConnections) || maxConnections < 1)
     throw new RangeError("maxConnections must be a whole number, and at least 1");
-  const slots = new Slots(maxConnections);
-  /** Number of unfinished checks for each bucket key. */
-  const waiting = new Map<string, number>();
-  let decisions = 0;
-  const admit = async (request: Request, response: Response): Promise<boolean> => {
-    const check = { limit, key: bucketKey((await options.key(request)) ?? ""), cost: options.cost?.(request) ?? 1 };
-    const [ahead, decisionsBefore] = [waiting.get(check.key) ?? 0, decisions];
-    waiting.set(check.key, ahead + 1);
-    try {
-      const decision = await slots.run(timeoutMs, () => stanchion.checkLimits(check, { enforce: "true", maxRetries: 0, timeoutMs }));
-      checkResponse(typeof decision?.allowed === "boolean");
-      copyHeaders(headersOf(decision), response);
-      decisions += 1;
-      return true;
-    } catch (error) {
-      if (error instanceof QuotaExceededError && error.limits.includes(limit)) {
-        decisions += 1;
-        copyHeaders(error.headers, response);
-        return refuse(response, 429, "Too Many Requests");
-      }
-      // Express would pass the `status` of our error on to the visitor.
-      if (!isOutage(error)) throw new Error(`cannot check the limit ${limit}: ${error}`, { cause: error });
-      logger.warn(`cannot check the limit ${limit}: ${error}`);
-      // A flood makes checks fail too, because Stanchion sheds them or they time out in this process. It must not turn the limit off.
-      const isShed = error instanceof ProblemError && (error.status === 429 || error.type === "overloaded");
-      const isFlood = isShed || decisions > decisionsBefore || ahead >= MAX_WAITING;
-      return (options.failOpen && !isFlood) || refuse(response.set("retry-after", "1"), 503, "Service Unavailable");
-    } finally {
-      const left = waiting.get(check.key)! - 1;
-      if (left > 0) waiting.set(check.key, left);
-      else waiting.delete(check.key);
+  const checks = new LimitChecks(stanchion, maxConnections);
+  const warn = () => logger.warn("Stanchion is down, so requests pass without a limit until it is back");
+  const outage = options.failOpen ? new Outage(stanchion, timeoutMs, warn) : undefined;
+
+  const admitAfterFailure = async (error: unknown, limits: LimitChoice[], response: Response): Promise<boolean> => {
+    if (error instanceof ProblemError && error.type === "cost-above-burst") {
+      const { limit } = error.problem;
+      const detail = `the request costs more than the limit ${limit} can ever allow`;
+      return refuse(response, 422, "Unprocessable Content", { detail, "violated-policies": [limit] });
     }
+    const message = `cannot check the limit ${limits.map(nameOf).join(", ")}: ${error}`;
+    // Express would pass the `status` of our error on to the visitor.
+    if (!isOutage(error)) throw new Error(message, { cause: error });
+    logger.warn(message);
+    return (await outage?.explains(error)) || refuse(response.set("retry-after", "1"), 503, "Service Unavailable");
   };
+
+  const admit = async (request: Request, response: Response): Promise<boolean> => {
+    const limits = listOf(typeof options.limit === "function" ? await options.limit(request) : options.limit);
+    if (limits.length === 0) return true;
+    const check = checkOf(limits, bucketKey((await options.key(request)) ?? ""), options.cost?.(request) ?? 1);
+    if (outage?.isOngoing) return true;
+    let checked;
+    try {
+      checked = await checks.check(check, timeoutMs);
+    } catch (error) {
+      return admitAfterFailure(error, limits, response);
+    }
+    outage?.end();
+    const { decision, headers } = checked;
+    for (const [name, value] of Object.entries(headers)) response.append(name, value);
+    if (decision.allowed) return true;
+    const denials = ("decisions" in decision ? decision.decisions : [decision]).filter((one) => one.retry_after_seconds > 0);
+    if (options.onDenied) await options.onDenied(request, response.status(429), denials);
+    else refuse(response, 429, "Too Many Requests", { "violated-policies": denials.map((denial) => denial.limit) });
+    return false;
+  };
+
   return (request, response, next) => {
     admit(request, response).then(
       (isAdmitted) => isAdmitted && next(),
       // Without an error, `next` would admit the request.
-      (error) => next(error || new Error(`cannot check the limit ${limit}`)),
+      (error) => next(error || new Error("cannot check the limit")),
     );
   };
+}
+
+function listOf(limits: Limits): LimitChoice[] {
+  const list = Array.isArray(limits) ? limits : [limits];
+  if (!list.every((choice) => typeof nameOf(choice) === "string"))
+    throw new TypeError(`the option "limit" must give a name, { limit, plan } or an array of these, but it gave ${JSON.stringify(limits)}`);
+  return list;
+}
+
+function nameOf(choice: LimitChoice): string {
+  return typeof choice === "string" ? choice : choice?.limit;
+}
+
+function checkOf(limits: LimitChoice[], key: string, tokens: number): CheckInput {
+  // A visitor may control the cost, and the server would reject a larger number as a mistake.
+  const cost = tokens > Number.MAX_SAFE_INTEGER ? Number.MAX_SAFE_INTEGER : tokens;
+  const checks = limits.map((choice) => (typeof choice === "string" ? { limit: choice, key, cost } : { key, cost, ...choice }));
+  return checks.length === 1 ? checks[0]! : { checks };
 }
 
 /** Hashes a key that the server would reject, because a visitor may control it. */
@@ -87,14 +117,8 @@ function bucketKey(key: string): string {
   return isValid ? key : createHash("sha256").update(key).digest("hex");
 }
 
-function copyHeaders(headers: Headers, response: Response): void {
-  for (const name of ["ratelimit", "ratelimit-policy", "retry-after"]) {
-    const value = headers.get(name);
-    if (value) response.append(name, value);
-  }
-}
-
-function refuse(response: Response, status: number, title: string): false {
-  response.status(status).type("application/problem+json").json({ type: "about:blank", title, status });
+function refuse(response: Response, status: number, title: string, fields: object = {}): false {
+  response.status(status).type("application/problem+json");
+  response.json({ type: "about:blank", title, status, ...fields });
   return false;
 }

@@ -41,7 +41,7 @@ export interface RequestOptions {
 export interface ClientOptions extends Omit<RequestOptions, "signal" | "fetchOptions"> {
   /** API key or JWT. Public routes need none, and code that runs in a shopper's browser must not have one. */
   apiKey?: string | undefined;
-  /** Replaces the global `fetch`, for example to use a proxy. */
+  /** Sends all requests, for example through a proxy. */
   fetch?: typeof fetch | undefined;
 }
 
@@ -74,13 +74,40 @@ interface Route {
   options?: string[];
 }
 
-const responseHeaders = new WeakMap<object, Headers>();
+/** A request that needs none of the features of `fetch`. */
+export interface PlainRequest {
+  url: string;
+  method: string;
+  headers: Record<string, string>;
+  body: string | undefined;
+}
+
+/** The parts of a `Response` that the client reads. */
+export type Reply = Pick<Response, "status" | "statusText" | "headers" | "text">;
+type Sender = (request: PlainRequest, signal: AbortSignal) => Promise<Reply>;
+
+let fastSender: Sender | undefined;
+/** A mock that was installed before this module has another name. */
+const originalFetch = globalThis.fetch?.name === "fetch" ? globalThis.fetch : undefined;
+
+/** Sets a faster way than `fetch` to send plain requests. */
+export function setFastSender(sender: Sender): void {
+  fastSender = sender;
+}
+
+const replies = new WeakMap<object, Reply>();
 
 /** Returns the response headers of an object that a call has returned. A copy of the object has none. */
 export function headersOf(result: object): Headers {
-  const headers = responseHeaders.get(result);
-  if (!headers) throw new TypeError("this object has no headers; pass the result of a call, and not a copy or a part of it");
-  return headers;
+  const reply = replies.get(result);
+  if (!reply) throw new TypeError("this object has no headers; pass the result of a call, and not a copy or a part of it");
+  return reply.headers;
+}
+
+/** Gives a part of a result the headers of the whole. */
+export function withHeadersOf<Part extends object>(whole: object, part: Part): Part {
+  replies.set(part, replies.get(whole)!);
+  return part;
 }
 
 /** Returns the `ETag` of an object that a call has returned, for `ifMatch`. It throws if there is none. */
@@ -125,23 +152,16 @@ export class Transport {
     const headers = this.#headers(route, options);
     const url = this.#url + route.path + queryString(query);
     const isRead = route.method === "GET";
-    const request: RequestInit = {
-      ...(fetchOptions && checkedFetchOptions(url, fetchOptions, isRead)),
-      method: route.method,
-      headers,
-      body: (route.file as BodyInit | undefined) ?? encode(route.body),
-      // A redirect would turn a POST into a GET, whose success means nothing.
-      redirect: isRead ? "follow" : "manual",
-    };
-    const timeout = timeoutMs ?? this.#options.timeoutMs ?? (route.file === undefined ? TIMEOUT_MS : FILE_TIMEOUT_MS);
-    if (!(timeout > 0)) throw new RangeError("timeoutMs must be more than 0");
-    const mayRetry = route.retry === "opt-in" ? headers.has("idempotency-key") : route.retry !== "never";
+    const request = { url, method: route.method, headers, body: encode(route.body) };
+    const checkedOptions = fetchOptions && checkedFetchOptions(url, fetchOptions, isRead);
+    const timeout = this.timeoutOf(timeoutMs, route.file === undefined ? TIMEOUT_MS : FILE_TIMEOUT_MS);
+    const mayRetry = route.retry === "opt-in" ? "idempotency-key" in headers : route.retry !== "never";
     const retries = mayRetry ? (maxRetries ?? this.#options.maxRetries ?? MAX_RETRIES) : 0;
     let isUnknown = false;
     for (let attempt = 0; ; attempt += 1) {
       signal?.throwIfAborted();
       try {
-        return (await this.#attempt(route, url, request, Math.min(timeout, MAX_TIMER_MS), signal)) as T;
+        return (await this.#attempt(route, request, checkedOptions, Math.min(timeout, MAX_TIMER_MS), signal)) as T;
       } catch (error) {
         signal?.throwIfAborted();
         if (!(error instanceof NetworkError || error instanceof ProblemError)) throw error;
@@ -154,39 +174,69 @@ export class Transport {
         if (attempt < retries && isTemporary(error) && !isDenial && retryAfter <= MAX_RETRY_AFTER_SECONDS) {
           await sleep(retryAfter * 1000 + backoffMs(attempt), signal);
         } else {
-          throw isUnknown
-            ? new UnknownOutcomeError(`${route.method} ${route.path}`, error, headers.get("idempotency-key") ?? undefined)
-            : error;
+          throw isUnknown ? new UnknownOutcomeError(`${route.method} ${route.path}`, error, headers["idempotency-key"]) : error;
         }
       }
     }
   }
 
-  #headers(route: Route, options: RequestOptions & Idempotent & Partial<Conditional>): Headers {
-    const headers = new Headers(this.#options.headers);
-    if (this.#options.apiKey) headers.set("authorization", `Bearer ${this.#options.apiKey}`);
-    if (route.file !== undefined) headers.set("content-type", "application/octet-stream");
-    if (route.body !== undefined) headers.set("content-type", "application/json");
-    new Headers(options.headers).forEach((value, name) => headers.set(name, value));
-    if (options.ifMatch !== undefined) headers.set("if-match", headerValue("ifMatch", options.ifMatch));
-    const key = options.idempotencyKey ?? headers.get("idempotency-key") ?? (route.retry === "keyed" ? randomKey() : undefined);
-    if (key !== undefined) headers.set("idempotency-key", headerValue("idempotencyKey", key));
-    headers.forEach((value, name) => value && headerValue(`the header ${name}`, value));
+  /** Returns the timeout of a call, given its own option. */
+  protected timeoutOf(timeoutMs: number | undefined, fallback = TIMEOUT_MS): number {
+    const timeout = timeoutMs ?? this.#options.timeoutMs ?? fallback;
+    if (!(timeout > 0)) throw new RangeError("timeoutMs must be more than 0");
+    return timeout;
+  }
+
+  #headers(route: Route, options: RequestOptions & Idempotent & Partial<Conditional>): Record<string, string> {
+    const headers = checkedHeaders(this.#options.headers);
+    if (this.#options.apiKey) headers.authorization = `Bearer ${this.#options.apiKey}`;
+    if (route.file !== undefined) headers["content-type"] = "application/octet-stream";
+    if (route.body !== undefined) headers["content-type"] = "application/json";
+    Object.assign(headers, checkedHeaders(options.headers));
+    if (options.ifMatch !== undefined) headers["if-match"] = headerValue("ifMatch", options.ifMatch);
+    const key = options.idempotencyKey ?? headers["idempotency-key"] ?? (route.retry === "keyed" ? randomKey() : undefined);
+    if (key !== undefined) headers["idempotency-key"] = headerValue("idempotencyKey", key);
     return headers;
   }
 
-  async #attempt(route: Route, url: string, request: RequestInit, timeoutMs: number, signal?: AbortSignal): Promise<unknown> {
+  async #exchange(route: Route, request: PlainRequest, fetchOptions: RequestInit | undefined, signal: AbortSignal): Promise<Reply> {
+    const isRead = route.method === "GET";
+    // Whoever replaces the global `fetch`, such as a framework or a mock, wants to see the requests.
+    const needsFetch = this.#options.fetch || fetch !== originalFetch || fetchOptions || "file" in route || route.returns === "stream";
+    if (fastSender && !needsFetch) {
+      const reply = await fastSender(request, signal);
+      const isRedirected = isRead && reply.status >= 300 && reply.status < 400;
+      if (!isRedirected) return reply;
+    }
+    return (this.#options.fetch ?? fetch)(request.url, {
+      ...fetchOptions,
+      method: request.method,
+      headers: new Headers(request.headers),
+      body: (route.file as BodyInit | undefined) ?? request.body,
+      // A redirect would turn a POST into a GET, whose success means nothing.
+      redirect: isRead ? "follow" : "manual",
+      signal,
+    });
+  }
+
+  async #attempt(
+    route: Route,
+    request: PlainRequest,
+    fetchOptions: RequestInit | undefined,
+    timeoutMs: number,
+    signal?: AbortSignal,
+  ): Promise<unknown> {
     const controller = new AbortController();
     const abort = () => controller.abort(signal?.reason);
     signal?.addEventListener("abort", abort, { once: true });
     const timer = setTimeout(() => controller.abort(new Error(`no response within ${timeoutMs} ms`)), timeoutMs);
     try {
-      const response = await (this.#options.fetch ?? fetch)(url, { ...request, signal: controller.signal });
-      if (!response.ok) throw await errorOf(response);
+      const response = await this.#exchange(route, request, fetchOptions, controller.signal);
+      if (response.status < 200 || response.status >= 300) throw await errorOf(response);
       if (route.returns === "stream") return response;
-      const key = new Headers(request.headers).get("idempotency-key") ?? undefined;
+      const key = request.headers["idempotency-key"];
       const result = response.status === 204 ? undefined : parse(route, await response.text(), key);
-      if (result instanceof Object) responseHeaders.set(result, response.headers);
+      if (result instanceof Object) replies.set(result, response);
       return result;
     } catch (error) {
       if (error instanceof StanchionError) throw error;
@@ -223,19 +273,31 @@ function isFileBody(body: unknown): boolean {
   return typeof body === "string" || ArrayBuffer.isView(body) || /^\[object (ArrayBuffer|Blob|File)]$/.test({}.toString.call(body));
 }
 
+function checkedHeaders(given: Record<string, string> | undefined): Record<string, string> {
+  const headers: Record<string, string> = {};
+  if (given) new Headers(given).forEach((value, name) => (headers[name] = value && headerValue(`the header ${name}`, value)));
+  return headers;
+}
+
 function headerValue(name: string, value: unknown): string {
   if (typeof value === "string" && /^[!-~]([ -~]*[!-~])?$/.test(value)) return value;
   throw new TypeError(`${name} must be a string of printable ASCII characters, without a space at either end`);
 }
 
-function mayHaveApplied(error: NetworkError | ProblemError): boolean {
+export function mayHaveApplied(error: NetworkError | ProblemError): boolean {
   if (error instanceof ProblemError) {
     return error.type === "idempotency-in-progress" || (error.status >= 500 && !NOT_PROCESSED.includes(error.type));
   }
-  return !NOT_CONNECTED.includes((error.cause as { cause?: { code?: string } } | undefined)?.cause?.code ?? "");
+  return !NOT_CONNECTED.includes(codeOf(error));
 }
 
-async function errorOf(response: Response): Promise<ProblemError> {
+/** Returns the code of Node.js for the cause of a network error, such as `ECONNREFUSED`. `fetch` wraps it once more. */
+export function codeOf(error: unknown): string {
+  const { cause } = error as { cause?: { code?: string; cause?: { code?: string } } };
+  return cause?.cause?.code ?? cause?.code ?? "";
+}
+
+async function errorOf(response: Reply): Promise<ProblemError> {
   const text = await response.text();
   const isProblem = response.headers.get("content-type")?.startsWith("application/problem+json");
   const problem: Partial<Problem> = isProblem ? JSON.parse(text) : {};
@@ -246,6 +308,9 @@ async function errorOf(response: Response): Promise<ProblemError> {
 
 /** `JSON.stringify` alone would turn `NaN` into `null`, which clears a field or selects its default. */
 export function encode(value: unknown): string {
+  const json = JSON.stringify(value);
+  // A replacer is several times slower.
+  if (!json?.includes("null")) return json;
   return JSON.stringify(value, (name, field) => {
     if (typeof field === "number" && !Number.isFinite(field)) throw new TypeError(`"${name}" is ${field}, which JSON cannot represent`);
     return field;
@@ -299,9 +364,10 @@ export function segment(value: string): string {
   return encodeURIComponent(value);
 }
 
-/** Lets the lines of a reservation be sent back as they were read. */
-export function cart(body?: { lines?: object[] | null }): unknown {
-  const writable = (line: object) => Object.fromEntries(Object.entries(line).filter(([name]) => !HELD_FIELDS.includes(name)));
+/** Lets the lines of a reservation be sent back as they were read. Only the steps of an order take `ordered_as`. */
+export function cart(body?: { lines?: object[] | null }, { isOrder = false }: { isOrder?: boolean } = {}): unknown {
+  const readOnly = isOrder ? HELD_FIELDS : [...HELD_FIELDS, "ordered_as"];
+  const writable = (line: object) => Object.fromEntries(Object.entries(line).filter(([name]) => !readOnly.includes(name)));
   return Array.isArray(body?.lines) ? { ...body, lines: body.lines.map(writable) } : body;
 }
 

@@ -10,7 +10,7 @@ import { setMaxListeners } from "node:events";
 import { hostname } from "node:os";
 import { types } from "node:util";
 import type { Stanchion } from "./client.js";
-import { isOutage, LeaseLostError, NotFoundError, ProblemError, problemError, ValidationError } from "./errors.js";
+import { isOutage, LeaseLostError, NotFoundError, ProblemError, problemError } from "./errors.js";
 import type { ClaimedJob, CompletedJob, Completion, FailedJob, FailInput, ProgressInput } from "./generated/schema.js";
 import type { Handler, RunningJob } from "./job.js";
 import { asResult, clamp, describe, truncate } from "./outcomes.js";
@@ -129,7 +129,7 @@ class Attempt {
   progress: ProgressInput | null = null;
   isLost = false;
   /** Whether the job has a concurrency key, and the server lets its heartbeats keep it beyond the timeout. */
-  keepsKey: boolean;
+  readonly keepsKey: boolean;
 
   constructor(readonly claimed: ClaimedJob) {
     this.keepsKey = claimed.can_keep_key ?? false;
@@ -424,11 +424,6 @@ export class Worker {
       if (response.cancel_requested) attempt.controller.abort(new Error("the job was cancelled"));
       return true;
     } catch (error) {
-      // During an upgrade, a heartbeat can reach an older server than the claim did.
-      if (keepsKey && error instanceof ValidationError) {
-        attempt.keepsKey = false;
-        return this.#sendHeartbeat(attempt, timeoutMs);
-      }
       attempt.isLost = isLost(error);
       if (attempt.isLost) attempt.abandon({ reason: "given_back" }, error);
       else if (!signal.aborted) this.#options.logger.warn(`cannot renew the lease of ${claimed.id}: ${error}`);

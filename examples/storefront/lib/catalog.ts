@@ -97,7 +97,8 @@ export const getCurrency = cache(async (): Promise<Currency> => {
 
 export const getCategories = cache(async () => {
   const locale = await getLocale();
-  const { items } = await cached([tags.lists], (options) => stanchion.listCategories({ ...options, locale }));
+  // A category's rule can depend on the stock, and an empty category is hidden.
+  const { items } = await cached([tags.lists, tags.stock], (options) => stanchion.listCategories({ ...options, locale }));
   return items;
 });
 

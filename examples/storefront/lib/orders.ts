@@ -1,15 +1,16 @@
 // The shop's own record of what was paid and refunded. It is kept in memory, so move it into your database.
-import { type LineTotals, NotFoundError } from "stanchion-client";
 import { refundAmount, type Session } from "./payment-provider";
-import { stanchion } from "./stanchion";
+import { type PaidOrder, reconcile } from "./refunds";
 
 const MAX_ORDERS = 10_000;
 const MAX_RETRY_DELAY_MS = 60_000;
 
-interface Order {
+interface Order extends PaidOrder {
   paymentId: string;
   lines: Session["lines"];
-  refunds: { id: string; sku: string; quantity: number; amount: number; isSent: boolean }[];
+  refunds: { id: string; amount: number; isSent: boolean }[];
+  /** Settles when the last queued `syncOrder` has ended. In a database, lock the order's row instead. */
+  lock: Promise<void>;
 }
 
 // Next.js can load a module more than once. The key is the reservation's id.
@@ -19,7 +20,8 @@ const orders = (shared.orders ??= new Map<string, Order>());
 export function recordPayment({ id, lines, metadata }: Session) {
   if (orders.has(metadata.reservationId)) return;
   if (orders.size >= MAX_ORDERS) orders.delete([...orders.keys()][0]);
-  orders.set(metadata.reservationId, { paymentId: id, lines, refunds: [] });
+  const paid = Object.fromEntries(lines.map((line) => [line.sku, line.quantity]));
+  orders.set(metadata.reservationId, { paymentId: id, lines, paid, refunded: {}, refunds: [], lock: Promise.resolve() });
 }
 
 /**
@@ -30,14 +32,9 @@ export async function syncOrder(id: string) {
   const order = orders.get(id);
   // Other sales channels have orders too.
   if (!order) return;
-  try {
-    const { confirmed_at, totals } = await stanchion.getReservation(id, { maxRetries: 0 });
-    if (confirmed_at && !totals) throw new Error(`The order ${id} has no totals. They need Stanchion 0.4.`);
-    if (totals) for (const line of order.lines) recordRefund(order, line, totals);
-  } catch (error) {
-    if (!(error instanceof NotFoundError)) throw error;
-    console.error(`Stanchion no longer has the order ${id}. Check the payment ${order.paymentId}.`);
-  }
+  const recorded = order.lock.then(() => recordRefunds(id, order));
+  order.lock = recorded.catch(() => {});
+  await recorded;
   // A refund is recorded before it is sent. If the provider's response gets lost, the next call repeats it with the same idempotency key.
   for (const refund of order.refunds.filter(({ isSent }) => !isSent)) {
     await refundAmount(order.paymentId, refund.amount, refund.id);
@@ -45,19 +42,14 @@ export async function syncOrder(id: string) {
   }
 }
 
-/** This has no `await`, so two events cannot both find the same units unrefunded. In a database, lock the order's row instead. */
-function recordRefund(order: Order, paid: Order["lines"][number], totals: LineTotals[]) {
-  const { sku } = paid;
-  const units = totals.find((line) => line.sku === sku);
-  // Someone has removed or renamed the item before the confirmation, and we cannot tell which.
-  if (!units) return console.error(`The payment ${order.paymentId} includes ${sku}, but its order does not. Check whether to refund it.`);
-  // Counting what the shopper keeps also covers an order that support has confirmed with fewer units than were paid for.
-  const kept = units.ordered - units.canceled - units.returned;
-  const refunded = order.refunds.filter((refund) => refund.sku === sku).reduce((sum, refund) => sum + refund.quantity, 0);
-  const quantity = paid.quantity - kept - refunded;
-  // The price is the one that the shopper paid, whatever the item costs today.
-  const amount = quantity * (paid.amount / paid.quantity);
-  if (amount > 0) order.refunds.push({ id: crypto.randomUUID(), sku, quantity, amount, isSent: false });
+async function recordRefunds(id: string, order: Order) {
+  const units = await reconcile(id, order);
+  if (order.review) console.error(`Review the order ${id} with the payment ${order.paymentId}: ${order.review}.`);
+  for (const line of order.lines) {
+    // The price is the one that the shopper paid, whatever the item costs today.
+    const amount = (units[line.sku] ?? 0) * (line.amount / line.quantity);
+    if (amount > 0) order.refunds.push({ id: crypto.randomUUID(), amount, isSent: false });
+  }
 }
 
 /** Catches up after events were lost. An order that fails does not hold up the others, and is tried again later. */

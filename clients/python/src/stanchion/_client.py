@@ -4,9 +4,10 @@ import time
 from collections.abc import Awaitable, Callable, Mapping
 from typing import TypeVar, Unpack, cast
 
+from ._checks import check_in_bulk, check_in_bulk_async
 from ._errors import PreconditionFailedError
 from ._operations import AsyncOperations, Operations
-from ._transport import RequestOptions, backoff, etag_of
+from ._transport import RequestOptions, Settings, backoff, etag_of
 from .types import (
     Check,
     CheckInput,
@@ -34,7 +35,12 @@ class Stanchion(Operations):
     """Client for a Stanchion server. Create one and share it, also between threads. A forked process gets its own connections."""
 
     def check_limit(self, check: Check, *, idempotency_key: str | None = None, **options: Unpack[RequestOptions]) -> LimitDecision:
-        """Check one rate limit. A denial is no error, so look at `allowed`."""
+        """Check one rate limit. A denial is no error, so look at `allowed`.
+
+        Concurrent checks of a limit share a request, unless they have their own headers or idempotency key.
+        """
+        if timeout := _bulk_timeout(self._settings, idempotency_key, options):
+            return cast(LimitDecision, check_in_bulk(self, check, timeout).decision)
         return cast(LimitDecision, self.check_limits(cast(CheckInput, check), idempotency_key=idempotency_key, **options))
 
     def modify_product(self, product: str, change: Callable[[ProductPage], ProductPatch], **options: Unpack[RequestOptions]) -> Product:
@@ -73,7 +79,9 @@ class AsyncStanchion(AsyncOperations):
     """Client with the methods of `Stanchion` as coroutines. Create one and share it. Each event loop gets its own connections."""
 
     async def check_limit(self, check: Check, *, idempotency_key: str | None = None, **options: Unpack[RequestOptions]) -> LimitDecision:
-        """Check one rate limit. A denial is no error, so look at `allowed`."""
+        """Like `Stanchion.check_limit`."""
+        if timeout := _bulk_timeout(self._settings, idempotency_key, options):
+            return cast(LimitDecision, (await check_in_bulk_async(self, check, timeout)).decision)
         return cast(LimitDecision, await self.check_limits(cast(CheckInput, check), idempotency_key=idempotency_key, **options))
 
     async def modify_product(
@@ -103,6 +111,13 @@ class AsyncStanchion(AsyncOperations):
             change,
             lambda current, patch: self.update_reservation(id, patch, if_match=etag_of(current), **options),
         )
+
+
+def _bulk_timeout(settings: Settings, idempotency_key: str | None, options: RequestOptions) -> float | None:
+    """Return the timeout of a check that can share its request, or `None` if it needs its own."""
+    timeout = settings.timeout_of(options)
+    can_share = idempotency_key is None and options.keys() <= {"max_retries", "timeout"}
+    return timeout if can_share and isinstance(timeout, int | float) else None
 
 
 def _fresh(options: RequestOptions) -> RequestOptions:

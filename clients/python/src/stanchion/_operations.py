@@ -28,8 +28,7 @@ class Operations(Transport):
     def get_metrics(self, **options: Unpack[RequestOptions]) -> str:
         """Get metrics in the Prometheus text format (`GET /metrics`).
 
-        No credentials are required on a separate address for metrics. If the server listens on a loopback address only, they are
-        required only for a request that a proxy has forwarded."""
+        If `server.metrics_listen` is set, this route is served only at that address, where it needs no credentials."""
         return cast("str", self._send(Route("GET", "/metrics", "safe", "text"), options))
 
     def get_openapi(self, **options: Unpack[RequestOptions]) -> Any:
@@ -93,7 +92,11 @@ class Operations(Transport):
 
         The action runs in the background, survives a restart, and changes each product once. Poll its URL until `progress.finished`
         is true, and then list what it has skipped. To restore a deleted product, undo its deletion. `delete` skips products that
-        have units, unless you also have the scope `stock:write`. An undo with `stock: true` requires that scope.
+        have units, unless you also have the scope `stock:write`. The undo of an action that has changed stock must have `stock:
+        true`, which requires that scope, or `stock: false`.
+
+        The undo of a running import stops it, and waits for the batch that it is writing. An action stops with a
+        `progress.cancel_reason` if its author loses the right to it.
 
         Send an `Idempotency-Key`, so that a retry does not raise the prices a second time."""
         return cast(
@@ -103,8 +106,8 @@ class Operations(Transport):
     def preview_action(self, body: types.ActionInput, **options: Unpack[RequestOptions]) -> types.ActionPreview:
         """Preview a bulk change or an undo (`POST /v1/actions/preview`).
 
-        Counts what would change, shows a sample, and warns of surprising prices. It writes nothing. It takes no locks either, so it
-        cannot foresee that a cart, an order or a bundle prevents a change."""
+        Counts what would change, shows a sample, and warns of surprising prices and of stock that goes off sale. It writes nothing,
+        and cannot foresee that a cart, an order or a bundle prevents a change."""
         return cast("types.ActionPreview", self._send(Route("POST", "/v1/actions/preview", "safe", "json", body=body), options))
 
     def get_action(self, id: str, **options: Unpack[RequestOptions]) -> types.Action:
@@ -302,6 +305,7 @@ class Operations(Transport):
         complete: bool | None = None,
         withdraw: bool | None = None,
         set_stock: bool | None = None,
+        force: bool | None = None,
         default_location: str | None = None,
         dry_run: bool | None = None,
         **options: Unpack[RequestOptions],
@@ -339,6 +343,7 @@ class Operations(Transport):
                         "complete": complete,
                         "withdraw": withdraw,
                         "set_stock": set_stock,
+                        "force": force,
                         "default_location": default_location,
                         "dry_run": dry_run,
                     },
@@ -352,8 +357,8 @@ class Operations(Transport):
     ) -> types.CategoryList:
         """List categories, sorted by key (`GET /v1/categories`).
 
-        Callers without `catalog:write` see only categories that have an active product or a rule, directly or in a descendant, and
-        only active products in `featured`."""
+        Callers without `catalog:write` see only categories that have an active product, directly, by their rule or in a descendant,
+        and only active products in `featured`."""
         return cast(
             "types.CategoryList",
             self._send(Route("GET", "/v1/categories", "safe", "json", query={"details": details, "locale": locale}), options),
@@ -726,8 +731,8 @@ class Operations(Transport):
     def create_key(self, body: types.KeyInput, **options: Unpack[RequestOptions]) -> types.CreatedKey:
         """Create an API key (`POST /v1/keys`).
 
-        The response contains the secret. You cannot read it again later, because only a keyed hash is stored. The new key stays
-        valid when the key that created it is revoked, unless that key is revoked with `descendants=true`.
+        The response contains the secret. You cannot read it again later, because only a keyed hash is stored. When you revoke the
+        key that created it, you choose whether the new key stays valid.
 
         A person must have signed in within the last ten minutes. After they are removed or get another role or password, their keys
         and the descendants of those keys stay valid, but can no longer manage people or keys. If their role comes from a group,
@@ -743,8 +748,10 @@ class Operations(Transport):
     def revoke_key(self, id: str, *, descendants: bool | None = None, **options: Unpack[RequestOptions]) -> types.ValidDescendants | None:
         """Revoke an API key (`DELETE /v1/keys/{id}`).
 
-        This server rejects the key immediately, and all other servers do so within a second. Any keys that it created stay valid,
-        and the response lists them. `descendants=true` revokes them too, even if the key itself is already revoked."""
+        This server rejects the key immediately, and all other servers do so within a second.
+
+        If it has created keys that are still valid, you must choose what becomes of them. `descendants=true` revokes them too, even
+        if the key itself is already revoked. With `descendants=false`, they stay valid, and the response lists them."""
         return cast(
             "types.ValidDescendants | None",
             self._send(Route("DELETE", f"/v1/keys/{segment(id)}", "never", "json", query={"descendants": descendants}), options),
@@ -777,6 +784,15 @@ class Operations(Transport):
             ),
         )
 
+    def check_limits_in_bulk(self, body: types.BulkCheckInput, **options: Unpack[RequestOptions]) -> types.BulkCheckResults:
+        """Check rate limits in bulk (`POST /v1/limits/check/bulk`).
+
+        Decides up to 100 independent checks, such as those of different visitors. Each item has its own result, so a denied or
+        invalid one does not affect the others. Each counts toward your own rate limits like a request of `POST /v1/limits/check`.
+
+        Repeating the request takes the tokens again."""
+        return cast("types.BulkCheckResults", self._send(Route("POST", "/v1/limits/check/bulk", "never", "json", body=body), options))
+
     def get_limit(self, name: str, *, details: bool | None = None, **options: Unpack[RequestOptions]) -> types.Limit:
         """Get a rate limit (`GET /v1/limits/{name}`)."""
         return cast(
@@ -791,15 +807,15 @@ class Operations(Transport):
         The change applies to this server immediately and to all other servers within two seconds. Buckets keep their tokens, up to
         the new burst. With `If-Match`, the limit is updated only if its `ETag` matches.
 
-        Omitted fields keep their values. Only if `per` changes from or to `check` do `callers`, `routes`, `fallback`, `servers` and
-        `initial` return to their defaults.
+        Omitted fields keep their values. Only if `per` changes from or to `check` do `callers`, `routes`, `shared`, `fallback`,
+        `servers` and `initial` return to their defaults.
 
-        With `quota`, the limit allows `burst` tokens in each day or month instead of refilling at a rate. A new `burst` keeps what
-        was used.
+        With `quota`, the limit allows `burst` tokens in each day or month instead of refilling at a rate. A new `burst` or new
+        `plans` keep what was used.
 
         With `per`, the limit protects routes of this API. It then fails open, and never covers the routes that manage limits or
         those that an operator needs during an incident. An API key that is restricted to certain limits cannot change `per`,
-        `callers` or `routes`."""
+        `callers`, `routes` or `shared`."""
         return cast(
             "types.Limit", self._send(Route("PUT", f"/v1/limits/{segment(name)}", "never", "json", body=body, if_match=if_match), options)
         )
@@ -811,16 +827,24 @@ class Operations(Transport):
         only if its `ETag` matches."""
         return cast("None", self._send(Route("DELETE", f"/v1/limits/{segment(name)}", "never", "json", if_match=if_match), options))
 
-    def get_bucket(self, name: str, *, key: str, **options: Unpack[RequestOptions]) -> types.LimitBucket:
+    def get_bucket(self, name: str, *, key: str, plan: str | None = None, **options: Unpack[RequestOptions]) -> types.LimitBucket:
         """Get a bucket (`GET /v1/limits/{name}/bucket`).
 
         Reading a bucket takes no tokens. You can also read the bucket for a key that has never been used."""
         return cast(
-            "types.LimitBucket", self._send(Route("GET", f"/v1/limits/{segment(name)}/bucket", "safe", "json", query={"key": key}), options)
+            "types.LimitBucket",
+            self._send(Route("GET", f"/v1/limits/{segment(name)}/bucket", "safe", "json", query={"key": key, "plan": plan}), options),
         )
 
     def refund_tokens(
-        self, name: str, body: types.RefundInput, *, key: str, idempotency_key: str | None = None, **options: Unpack[RequestOptions]
+        self,
+        name: str,
+        body: types.RefundInput,
+        *,
+        key: str,
+        plan: str | None = None,
+        idempotency_key: str | None = None,
+        **options: Unpack[RequestOptions],
     ) -> types.LimitBucket:
         """Refund tokens to a bucket (`POST /v1/limits/{name}/bucket/refund`).
 
@@ -835,7 +859,7 @@ class Operations(Transport):
                     "keyed",
                     "json",
                     body=body,
-                    query={"key": key},
+                    query={"key": key, "plan": plan},
                     idempotency_key=idempotency_key,
                 ),
                 options,
@@ -850,6 +874,13 @@ class Operations(Transport):
             "types.LimitBucket",
             self._send(Route("POST", f"/v1/limits/{segment(name)}/bucket/reset", "never", "json", query={"key": key}), options),
         )
+
+    def list_denied_keys(self, name: str, **options: Unpack[RequestOptions]) -> types.DeniedKeyList:
+        """List the bucket keys that a limit denies most (`GET /v1/limits/{name}/denials`).
+
+        Each server counts its own denials in memory, so with several servers you get the share of the one that responds. For a limit
+        in shadow mode, it counts the requests that would be denied."""
+        return cast("types.DeniedKeyList", self._send(Route("GET", f"/v1/limits/{segment(name)}/denials", "safe", "json"), options))
 
     def put_override(self, name: str, body: types.OverrideInput, *, key: str, **options: Unpack[RequestOptions]) -> None:
         """Override a rate limit for one bucket key (`PUT /v1/limits/{name}/override`).
@@ -881,6 +912,47 @@ class Operations(Transport):
         Gives back the tokens that a check with `"receipt": true` has taken, within a minute of that check. Repeating the request
         changes nothing. If a quota has reset since the check, the request succeeds, but the new period gets no tokens."""
         return cast("None", self._send(Route("POST", f"/v1/limits/{segment(name)}/return", "safe", "json", body=body), options))
+
+    def list_quota_usage(
+        self,
+        name: str,
+        *,
+        period: Literal["current", "previous"] | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.QuotaUsagePage:
+        """List a quota's usage (`GET /v1/limits/{name}/usage`).
+
+        To bill a period, list it as `previous` at any time during the next one. A cursor stays in its period, even if that ends
+        while you read the pages.
+
+        A limit that is not a quota has no usage, and gets 404."""
+        return cast(
+            "types.QuotaUsagePage",
+            self._send(
+                Route(
+                    "GET", f"/v1/limits/{segment(name)}/usage", "safe", "json", query={"period": period, "limit": limit, "cursor": cursor}
+                ),
+                options,
+            ),
+        )
+
+    def iterate_quota_usage(
+        self,
+        name: str,
+        *,
+        period: Literal["current", "previous"] | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> Iterator[types.QuotaUsage]:
+        """Iterate over the items of all pages of `list_quota_usage`."""
+        while True:
+            page = self.list_quota_usage(name, period=period, limit=limit, cursor=cursor, **options)
+            yield from page["items"]
+            if (cursor := page.get("next_cursor")) is None:
+                return
 
     def list_locales(self, **options: Unpack[RequestOptions]) -> types.LocaleList:
         """List locales (`GET /v1/locales`).
@@ -1236,6 +1308,7 @@ class Operations(Transport):
         product: str,
         body: types.ProductPatch | types.Product | types.ProductPage,
         *,
+        force: bool | None = None,
         if_match: str,
         **options: Unpack[RequestOptions],
     ) -> types.Product:
@@ -1247,7 +1320,10 @@ class Operations(Transport):
         private."""
         return cast(
             "types.Product",
-            self._send(Route("PUT", f"/v1/products/{segment(product)}", "never", "json", body=body, if_match=if_match), options),
+            self._send(
+                Route("PUT", f"/v1/products/{segment(product)}", "never", "json", body=body, query={"force": force}, if_match=if_match),
+                options,
+            ),
         )
 
     def delete_product(self, product: str, *, if_match: str, **options: Unpack[RequestOptions]) -> None:
@@ -1261,12 +1337,14 @@ class Operations(Transport):
         For 30 days, you can restore it by undoing the action with `POST /v1/actions`."""
         return cast("None", self._send(Route("DELETE", f"/v1/products/{segment(product)}", "never", "json", if_match=if_match), options))
 
-    def update_product(self, product: str, body: types.ProductPatch, *, if_match: str, **options: Unpack[RequestOptions]) -> types.Product:
+    def update_product(
+        self, product: str, body: types.ProductPatch, *, force: bool | None = None, if_match: str, **options: Unpack[RequestOptions]
+    ) -> types.Product:
         """Update a product and its variants (`PATCH /v1/products/{product}`).
 
-        Changes the product's own fields, adds, changes and removes variants, and sets their stock, all or nothing. The body is a
-        JSON Merge Patch (RFC 7396), except for `variants`: each item is a patch of the variant with its `id` or its `sku`, or else a
-        new variant. Variants that it does not list stay as they are.
+        Changes the product's own fields, adds, changes and removes variants, sets their stock, and deletes images, all or nothing.
+        The body is a JSON Merge Patch (RFC 7396), except for `variants`: each item is a patch of the variant with its `id` or its
+        `sku`, or else a new variant. Variants that it does not list stay as they are.
 
         `If-Match` fails only if the product's own fields have been edited since you read it, or a variant that you change or remove,
         or if a quantity that you change has been saved since. Removing a variant or changing a SKU counts as an edit of the product.
@@ -1274,7 +1352,10 @@ class Operations(Transport):
         off `track_stock`."""
         return cast(
             "types.Product",
-            self._send(Route("PATCH", f"/v1/products/{segment(product)}", "never", "json", body=body, if_match=if_match), options),
+            self._send(
+                Route("PATCH", f"/v1/products/{segment(product)}", "never", "json", body=body, query={"force": force}, if_match=if_match),
+                options,
+            ),
         )
 
     def list_product_history(
@@ -1655,7 +1736,7 @@ class Operations(Transport):
                     f"/v1/reservations/{segment(id)}",
                     "keyed",
                     "json",
-                    body=cart(body),
+                    body=cart(body, is_order=True),
                     idempotency_key=idempotency_key,
                     if_match=if_match,
                 ),
@@ -1735,7 +1816,7 @@ class Operations(Transport):
                     f"/v1/reservations/{segment(id)}/fulfill",
                     "keyed",
                     "json",
-                    body=cart(body),
+                    body=cart(body, is_order=True),
                     idempotency_key=idempotency_key,
                     if_match=if_match,
                 ),
@@ -1794,7 +1875,7 @@ class Operations(Transport):
                     f"/v1/reservations/{segment(id)}/returns",
                     "keyed",
                     "json",
-                    body=cart(body),
+                    body=cart(body, is_order=True),
                     idempotency_key=idempotency_key,
                     if_match=if_match,
                 ),
@@ -1824,7 +1905,7 @@ class Operations(Transport):
                     f"/v1/reservations/{segment(id)}/unfulfill",
                     "keyed",
                     "json",
-                    body=cart(body),
+                    body=cart(body, is_order=True),
                     idempotency_key=idempotency_key,
                     if_match=if_match,
                 ),
@@ -2419,6 +2500,7 @@ class Operations(Transport):
         body: types.VariantPatch | types.Variant,
         *,
         details: bool | None = None,
+        force: bool | None = None,
         if_match: str,
         **options: Unpack[RequestOptions],
     ) -> types.Variant:
@@ -2429,7 +2511,15 @@ class Operations(Transport):
         return cast(
             "types.Variant",
             self._send(
-                Route("PUT", f"/v1/variants/{segment(id)}", "never", "json", body=body, query={"details": details}, if_match=if_match),
+                Route(
+                    "PUT",
+                    f"/v1/variants/{segment(id)}",
+                    "never",
+                    "json",
+                    body=body,
+                    query={"details": details, "force": force},
+                    if_match=if_match,
+                ),
                 options,
             ),
         )
@@ -2438,11 +2528,19 @@ class Operations(Transport):
         """Delete a variant (`DELETE /v1/variants/{id}`).
 
         Its stock is written off, so a variant that has units at any location also requires the scope `stock:write`. A variant cannot
-        be deleted while it is in a cart, in an unshipped order or in a bundle, or if it is the last one of its product."""
+        be deleted while it is in a cart, in an unshipped order or in a bundle, or if it is the last one of its product. A disabled
+        variant cannot be deleted while it has an image that no other variant has, because shoppers would then see that image."""
         return cast("None", self._send(Route("DELETE", f"/v1/variants/{segment(id)}", "never", "json", if_match=if_match), options))
 
     def update_variant(
-        self, id: str, body: types.VariantPatch, *, details: bool | None = None, if_match: str, **options: Unpack[RequestOptions]
+        self,
+        id: str,
+        body: types.VariantPatch,
+        *,
+        details: bool | None = None,
+        force: bool | None = None,
+        if_match: str,
+        **options: Unpack[RequestOptions],
     ) -> types.Variant:
         """Update a variant (`PATCH /v1/variants/{id}`).
 
@@ -2453,7 +2551,15 @@ class Operations(Transport):
         return cast(
             "types.Variant",
             self._send(
-                Route("PATCH", f"/v1/variants/{segment(id)}", "never", "json", body=body, query={"details": details}, if_match=if_match),
+                Route(
+                    "PATCH",
+                    f"/v1/variants/{segment(id)}",
+                    "never",
+                    "json",
+                    body=body,
+                    query={"details": details, "force": force},
+                    if_match=if_match,
+                ),
                 options,
             ),
         )
@@ -2527,7 +2633,7 @@ class Operations(Transport):
     ) -> types.FailedEventPage:
         """List a webhook's failed events (`GET /v1/webhooks/{name}/failed-events`).
 
-        These events kept failing while others were delivered. They are retried for a day. Resume the webhook to send them again.
+        These events kept failing while others were delivered. They are retried for a week. Resume the webhook to send them again.
         Once the oldest has waited for 30 days, or there are more than 100,000, one `feed.gap` replaces them. You also need the
         scopes for the webhook's event types."""
         return cast(
@@ -2652,8 +2758,7 @@ class AsyncOperations(AsyncTransport):
     async def get_metrics(self, **options: Unpack[RequestOptions]) -> str:
         """Get metrics in the Prometheus text format (`GET /metrics`).
 
-        No credentials are required on a separate address for metrics. If the server listens on a loopback address only, they are
-        required only for a request that a proxy has forwarded."""
+        If `server.metrics_listen` is set, this route is served only at that address, where it needs no credentials."""
         return cast("str", await self._send(Route("GET", "/metrics", "safe", "text"), options))
 
     async def get_openapi(self, **options: Unpack[RequestOptions]) -> Any:
@@ -2718,7 +2823,11 @@ class AsyncOperations(AsyncTransport):
 
         The action runs in the background, survives a restart, and changes each product once. Poll its URL until `progress.finished`
         is true, and then list what it has skipped. To restore a deleted product, undo its deletion. `delete` skips products that
-        have units, unless you also have the scope `stock:write`. An undo with `stock: true` requires that scope.
+        have units, unless you also have the scope `stock:write`. The undo of an action that has changed stock must have `stock:
+        true`, which requires that scope, or `stock: false`.
+
+        The undo of a running import stops it, and waits for the batch that it is writing. An action stops with a
+        `progress.cancel_reason` if its author loses the right to it.
 
         Send an `Idempotency-Key`, so that a retry does not raise the prices a second time."""
         return cast(
@@ -2729,8 +2838,8 @@ class AsyncOperations(AsyncTransport):
     async def preview_action(self, body: types.ActionInput, **options: Unpack[RequestOptions]) -> types.ActionPreview:
         """Preview a bulk change or an undo (`POST /v1/actions/preview`).
 
-        Counts what would change, shows a sample, and warns of surprising prices. It writes nothing. It takes no locks either, so it
-        cannot foresee that a cart, an order or a bundle prevents a change."""
+        Counts what would change, shows a sample, and warns of surprising prices and of stock that goes off sale. It writes nothing,
+        and cannot foresee that a cart, an order or a bundle prevents a change."""
         return cast("types.ActionPreview", await self._send(Route("POST", "/v1/actions/preview", "safe", "json", body=body), options))
 
     async def get_action(self, id: str, **options: Unpack[RequestOptions]) -> types.Action:
@@ -2931,6 +3040,7 @@ class AsyncOperations(AsyncTransport):
         complete: bool | None = None,
         withdraw: bool | None = None,
         set_stock: bool | None = None,
+        force: bool | None = None,
         default_location: str | None = None,
         dry_run: bool | None = None,
         **options: Unpack[RequestOptions],
@@ -2968,6 +3078,7 @@ class AsyncOperations(AsyncTransport):
                         "complete": complete,
                         "withdraw": withdraw,
                         "set_stock": set_stock,
+                        "force": force,
                         "default_location": default_location,
                         "dry_run": dry_run,
                     },
@@ -2981,8 +3092,8 @@ class AsyncOperations(AsyncTransport):
     ) -> types.CategoryList:
         """List categories, sorted by key (`GET /v1/categories`).
 
-        Callers without `catalog:write` see only categories that have an active product or a rule, directly or in a descendant, and
-        only active products in `featured`."""
+        Callers without `catalog:write` see only categories that have an active product, directly, by their rule or in a descendant,
+        and only active products in `featured`."""
         return cast(
             "types.CategoryList",
             await self._send(Route("GET", "/v1/categories", "safe", "json", query={"details": details, "locale": locale}), options),
@@ -3368,8 +3479,8 @@ class AsyncOperations(AsyncTransport):
     async def create_key(self, body: types.KeyInput, **options: Unpack[RequestOptions]) -> types.CreatedKey:
         """Create an API key (`POST /v1/keys`).
 
-        The response contains the secret. You cannot read it again later, because only a keyed hash is stored. The new key stays
-        valid when the key that created it is revoked, unless that key is revoked with `descendants=true`.
+        The response contains the secret. You cannot read it again later, because only a keyed hash is stored. When you revoke the
+        key that created it, you choose whether the new key stays valid.
 
         A person must have signed in within the last ten minutes. After they are removed or get another role or password, their keys
         and the descendants of those keys stay valid, but can no longer manage people or keys. If their role comes from a group,
@@ -3387,8 +3498,10 @@ class AsyncOperations(AsyncTransport):
     ) -> types.ValidDescendants | None:
         """Revoke an API key (`DELETE /v1/keys/{id}`).
 
-        This server rejects the key immediately, and all other servers do so within a second. Any keys that it created stay valid,
-        and the response lists them. `descendants=true` revokes them too, even if the key itself is already revoked."""
+        This server rejects the key immediately, and all other servers do so within a second.
+
+        If it has created keys that are still valid, you must choose what becomes of them. `descendants=true` revokes them too, even
+        if the key itself is already revoked. With `descendants=false`, they stay valid, and the response lists them."""
         return cast(
             "types.ValidDescendants | None",
             await self._send(Route("DELETE", f"/v1/keys/{segment(id)}", "never", "json", query={"descendants": descendants}), options),
@@ -3421,6 +3534,15 @@ class AsyncOperations(AsyncTransport):
             ),
         )
 
+    async def check_limits_in_bulk(self, body: types.BulkCheckInput, **options: Unpack[RequestOptions]) -> types.BulkCheckResults:
+        """Check rate limits in bulk (`POST /v1/limits/check/bulk`).
+
+        Decides up to 100 independent checks, such as those of different visitors. Each item has its own result, so a denied or
+        invalid one does not affect the others. Each counts toward your own rate limits like a request of `POST /v1/limits/check`.
+
+        Repeating the request takes the tokens again."""
+        return cast("types.BulkCheckResults", await self._send(Route("POST", "/v1/limits/check/bulk", "never", "json", body=body), options))
+
     async def get_limit(self, name: str, *, details: bool | None = None, **options: Unpack[RequestOptions]) -> types.Limit:
         """Get a rate limit (`GET /v1/limits/{name}`)."""
         return cast(
@@ -3436,15 +3558,15 @@ class AsyncOperations(AsyncTransport):
         The change applies to this server immediately and to all other servers within two seconds. Buckets keep their tokens, up to
         the new burst. With `If-Match`, the limit is updated only if its `ETag` matches.
 
-        Omitted fields keep their values. Only if `per` changes from or to `check` do `callers`, `routes`, `fallback`, `servers` and
-        `initial` return to their defaults.
+        Omitted fields keep their values. Only if `per` changes from or to `check` do `callers`, `routes`, `shared`, `fallback`,
+        `servers` and `initial` return to their defaults.
 
-        With `quota`, the limit allows `burst` tokens in each day or month instead of refilling at a rate. A new `burst` keeps what
-        was used.
+        With `quota`, the limit allows `burst` tokens in each day or month instead of refilling at a rate. A new `burst` or new
+        `plans` keep what was used.
 
         With `per`, the limit protects routes of this API. It then fails open, and never covers the routes that manage limits or
         those that an operator needs during an incident. An API key that is restricted to certain limits cannot change `per`,
-        `callers` or `routes`."""
+        `callers`, `routes` or `shared`."""
         return cast(
             "types.Limit",
             await self._send(Route("PUT", f"/v1/limits/{segment(name)}", "never", "json", body=body, if_match=if_match), options),
@@ -3457,17 +3579,24 @@ class AsyncOperations(AsyncTransport):
         only if its `ETag` matches."""
         return cast("None", await self._send(Route("DELETE", f"/v1/limits/{segment(name)}", "never", "json", if_match=if_match), options))
 
-    async def get_bucket(self, name: str, *, key: str, **options: Unpack[RequestOptions]) -> types.LimitBucket:
+    async def get_bucket(self, name: str, *, key: str, plan: str | None = None, **options: Unpack[RequestOptions]) -> types.LimitBucket:
         """Get a bucket (`GET /v1/limits/{name}/bucket`).
 
         Reading a bucket takes no tokens. You can also read the bucket for a key that has never been used."""
         return cast(
             "types.LimitBucket",
-            await self._send(Route("GET", f"/v1/limits/{segment(name)}/bucket", "safe", "json", query={"key": key}), options),
+            await self._send(Route("GET", f"/v1/limits/{segment(name)}/bucket", "safe", "json", query={"key": key, "plan": plan}), options),
         )
 
     async def refund_tokens(
-        self, name: str, body: types.RefundInput, *, key: str, idempotency_key: str | None = None, **options: Unpack[RequestOptions]
+        self,
+        name: str,
+        body: types.RefundInput,
+        *,
+        key: str,
+        plan: str | None = None,
+        idempotency_key: str | None = None,
+        **options: Unpack[RequestOptions],
     ) -> types.LimitBucket:
         """Refund tokens to a bucket (`POST /v1/limits/{name}/bucket/refund`).
 
@@ -3482,7 +3611,7 @@ class AsyncOperations(AsyncTransport):
                     "keyed",
                     "json",
                     body=body,
-                    query={"key": key},
+                    query={"key": key, "plan": plan},
                     idempotency_key=idempotency_key,
                 ),
                 options,
@@ -3497,6 +3626,13 @@ class AsyncOperations(AsyncTransport):
             "types.LimitBucket",
             await self._send(Route("POST", f"/v1/limits/{segment(name)}/bucket/reset", "never", "json", query={"key": key}), options),
         )
+
+    async def list_denied_keys(self, name: str, **options: Unpack[RequestOptions]) -> types.DeniedKeyList:
+        """List the bucket keys that a limit denies most (`GET /v1/limits/{name}/denials`).
+
+        Each server counts its own denials in memory, so with several servers you get the share of the one that responds. For a limit
+        in shadow mode, it counts the requests that would be denied."""
+        return cast("types.DeniedKeyList", await self._send(Route("GET", f"/v1/limits/{segment(name)}/denials", "safe", "json"), options))
 
     async def put_override(self, name: str, body: types.OverrideInput, *, key: str, **options: Unpack[RequestOptions]) -> None:
         """Override a rate limit for one bucket key (`PUT /v1/limits/{name}/override`).
@@ -3528,6 +3664,48 @@ class AsyncOperations(AsyncTransport):
         Gives back the tokens that a check with `"receipt": true` has taken, within a minute of that check. Repeating the request
         changes nothing. If a quota has reset since the check, the request succeeds, but the new period gets no tokens."""
         return cast("None", await self._send(Route("POST", f"/v1/limits/{segment(name)}/return", "safe", "json", body=body), options))
+
+    async def list_quota_usage(
+        self,
+        name: str,
+        *,
+        period: Literal["current", "previous"] | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> types.QuotaUsagePage:
+        """List a quota's usage (`GET /v1/limits/{name}/usage`).
+
+        To bill a period, list it as `previous` at any time during the next one. A cursor stays in its period, even if that ends
+        while you read the pages.
+
+        A limit that is not a quota has no usage, and gets 404."""
+        return cast(
+            "types.QuotaUsagePage",
+            await self._send(
+                Route(
+                    "GET", f"/v1/limits/{segment(name)}/usage", "safe", "json", query={"period": period, "limit": limit, "cursor": cursor}
+                ),
+                options,
+            ),
+        )
+
+    async def iterate_quota_usage(
+        self,
+        name: str,
+        *,
+        period: Literal["current", "previous"] | None = None,
+        limit: int | None = None,
+        cursor: str | None = None,
+        **options: Unpack[RequestOptions],
+    ) -> AsyncIterator[types.QuotaUsage]:
+        """Iterate over the items of all pages of `list_quota_usage`."""
+        while True:
+            page = await self.list_quota_usage(name, period=period, limit=limit, cursor=cursor, **options)
+            for item in page["items"]:
+                yield item
+            if (cursor := page.get("next_cursor")) is None:
+                return
 
     async def list_locales(self, **options: Unpack[RequestOptions]) -> types.LocaleList:
         """List locales (`GET /v1/locales`).
@@ -3897,6 +4075,7 @@ class AsyncOperations(AsyncTransport):
         product: str,
         body: types.ProductPatch | types.Product | types.ProductPage,
         *,
+        force: bool | None = None,
         if_match: str,
         **options: Unpack[RequestOptions],
     ) -> types.Product:
@@ -3908,7 +4087,10 @@ class AsyncOperations(AsyncTransport):
         private."""
         return cast(
             "types.Product",
-            await self._send(Route("PUT", f"/v1/products/{segment(product)}", "never", "json", body=body, if_match=if_match), options),
+            await self._send(
+                Route("PUT", f"/v1/products/{segment(product)}", "never", "json", body=body, query={"force": force}, if_match=if_match),
+                options,
+            ),
         )
 
     async def delete_product(self, product: str, *, if_match: str, **options: Unpack[RequestOptions]) -> None:
@@ -3925,13 +4107,13 @@ class AsyncOperations(AsyncTransport):
         )
 
     async def update_product(
-        self, product: str, body: types.ProductPatch, *, if_match: str, **options: Unpack[RequestOptions]
+        self, product: str, body: types.ProductPatch, *, force: bool | None = None, if_match: str, **options: Unpack[RequestOptions]
     ) -> types.Product:
         """Update a product and its variants (`PATCH /v1/products/{product}`).
 
-        Changes the product's own fields, adds, changes and removes variants, and sets their stock, all or nothing. The body is a
-        JSON Merge Patch (RFC 7396), except for `variants`: each item is a patch of the variant with its `id` or its `sku`, or else a
-        new variant. Variants that it does not list stay as they are.
+        Changes the product's own fields, adds, changes and removes variants, sets their stock, and deletes images, all or nothing.
+        The body is a JSON Merge Patch (RFC 7396), except for `variants`: each item is a patch of the variant with its `id` or its
+        `sku`, or else a new variant. Variants that it does not list stay as they are.
 
         `If-Match` fails only if the product's own fields have been edited since you read it, or a variant that you change or remove,
         or if a quantity that you change has been saved since. Removing a variant or changing a SKU counts as an edit of the product.
@@ -3939,7 +4121,10 @@ class AsyncOperations(AsyncTransport):
         off `track_stock`."""
         return cast(
             "types.Product",
-            await self._send(Route("PATCH", f"/v1/products/{segment(product)}", "never", "json", body=body, if_match=if_match), options),
+            await self._send(
+                Route("PATCH", f"/v1/products/{segment(product)}", "never", "json", body=body, query={"force": force}, if_match=if_match),
+                options,
+            ),
         )
 
     async def list_product_history(
@@ -4334,7 +4519,7 @@ class AsyncOperations(AsyncTransport):
                     f"/v1/reservations/{segment(id)}",
                     "keyed",
                     "json",
-                    body=cart(body),
+                    body=cart(body, is_order=True),
                     idempotency_key=idempotency_key,
                     if_match=if_match,
                 ),
@@ -4414,7 +4599,7 @@ class AsyncOperations(AsyncTransport):
                     f"/v1/reservations/{segment(id)}/fulfill",
                     "keyed",
                     "json",
-                    body=cart(body),
+                    body=cart(body, is_order=True),
                     idempotency_key=idempotency_key,
                     if_match=if_match,
                 ),
@@ -4474,7 +4659,7 @@ class AsyncOperations(AsyncTransport):
                     f"/v1/reservations/{segment(id)}/returns",
                     "keyed",
                     "json",
-                    body=cart(body),
+                    body=cart(body, is_order=True),
                     idempotency_key=idempotency_key,
                     if_match=if_match,
                 ),
@@ -4504,7 +4689,7 @@ class AsyncOperations(AsyncTransport):
                     f"/v1/reservations/{segment(id)}/unfulfill",
                     "keyed",
                     "json",
-                    body=cart(body),
+                    body=cart(body, is_order=True),
                     idempotency_key=idempotency_key,
                     if_match=if_match,
                 ),
@@ -5115,6 +5300,7 @@ class AsyncOperations(AsyncTransport):
         body: types.VariantPatch | types.Variant,
         *,
         details: bool | None = None,
+        force: bool | None = None,
         if_match: str,
         **options: Unpack[RequestOptions],
     ) -> types.Variant:
@@ -5125,7 +5311,15 @@ class AsyncOperations(AsyncTransport):
         return cast(
             "types.Variant",
             await self._send(
-                Route("PUT", f"/v1/variants/{segment(id)}", "never", "json", body=body, query={"details": details}, if_match=if_match),
+                Route(
+                    "PUT",
+                    f"/v1/variants/{segment(id)}",
+                    "never",
+                    "json",
+                    body=body,
+                    query={"details": details, "force": force},
+                    if_match=if_match,
+                ),
                 options,
             ),
         )
@@ -5134,11 +5328,19 @@ class AsyncOperations(AsyncTransport):
         """Delete a variant (`DELETE /v1/variants/{id}`).
 
         Its stock is written off, so a variant that has units at any location also requires the scope `stock:write`. A variant cannot
-        be deleted while it is in a cart, in an unshipped order or in a bundle, or if it is the last one of its product."""
+        be deleted while it is in a cart, in an unshipped order or in a bundle, or if it is the last one of its product. A disabled
+        variant cannot be deleted while it has an image that no other variant has, because shoppers would then see that image."""
         return cast("None", await self._send(Route("DELETE", f"/v1/variants/{segment(id)}", "never", "json", if_match=if_match), options))
 
     async def update_variant(
-        self, id: str, body: types.VariantPatch, *, details: bool | None = None, if_match: str, **options: Unpack[RequestOptions]
+        self,
+        id: str,
+        body: types.VariantPatch,
+        *,
+        details: bool | None = None,
+        force: bool | None = None,
+        if_match: str,
+        **options: Unpack[RequestOptions],
     ) -> types.Variant:
         """Update a variant (`PATCH /v1/variants/{id}`).
 
@@ -5149,7 +5351,15 @@ class AsyncOperations(AsyncTransport):
         return cast(
             "types.Variant",
             await self._send(
-                Route("PATCH", f"/v1/variants/{segment(id)}", "never", "json", body=body, query={"details": details}, if_match=if_match),
+                Route(
+                    "PATCH",
+                    f"/v1/variants/{segment(id)}",
+                    "never",
+                    "json",
+                    body=body,
+                    query={"details": details, "force": force},
+                    if_match=if_match,
+                ),
                 options,
             ),
         )
@@ -5226,7 +5436,7 @@ class AsyncOperations(AsyncTransport):
     ) -> types.FailedEventPage:
         """List a webhook's failed events (`GET /v1/webhooks/{name}/failed-events`).
 
-        These events kept failing while others were delivered. They are retried for a day. Resume the webhook to send them again.
+        These events kept failing while others were delivered. They are retried for a week. Resume the webhook to send them again.
         Once the oldest has waited for 30 days, or there are more than 100,000, one `feed.gap` replaces them. You also need the
         scopes for the webhook's event types."""
         return cast(

@@ -13,11 +13,18 @@ import functools
 import os
 import ssl
 import threading
+import urllib.request
 from collections.abc import Callable
 from contextlib import AsyncExitStack, ExitStack
-from typing import Generic, TypeVar
+from typing import TYPE_CHECKING, Generic, TypeVar
 
 import httpx
+
+from . import _urllib3
+from ._batches import AsyncBatcher, Batcher
+
+if TYPE_CHECKING:
+    from . import _aiohttp
 
 MAX_CONNECTIONS = 100
 # The slots are the bound, so httpx needs none.
@@ -31,14 +38,35 @@ def _tls_context(_pid: int) -> ssl.SSLContext:
     return httpx.create_ssl_context()
 
 
+def _is_direct(url: str) -> bool:
+    """Return whether the environment names no proxy for a URL. If it does, httpx sends all requests, and so only its rules apply."""
+    proxies = urllib.request.getproxies()
+    parsed = httpx.URL(url)
+    return not (proxies.get(parsed.scheme) or proxies.get("all")) or bool(urllib.request.proxy_bypass(parsed.netloc.decode()))
+
+
+def load_async_sender() -> "type[_aiohttp.Sender]":
+    """Importing aiohttp takes longer than the rest of this package, and synchronous programs never need it."""
+    from . import _aiohttp
+
+    return _aiohttp.Sender
+
+
 class Pool:
-    def __init__(self, create_http: Callable[[], httpx.Client] | None, size: int) -> None:
+    def __init__(self, url: str, create_http: Callable[[], httpx.Client] | None, size: int) -> None:
         self.http = create_http() if create_http else httpx.Client(limits=LIMITS, verify=_tls_context(os.getpid()))
+        self.fast = _urllib3.Sender(url, size, _tls_context(os.getpid())) if not create_http and _is_direct(url) else None
+        self.batcher = Batcher(size)
         self._slots = threading.Semaphore(size)
 
-    def take_slot(self, request: httpx.Request) -> ExitStack:
+    def close(self) -> None:
+        self.http.close()
+        if self.fast:
+            self.fast.close()
+
+    def take_slot(self, timeout: float | None) -> ExitStack:
         """Wait for a slot, and return a stack that gives it back."""
-        if not self._slots.acquire(timeout=request.extensions["timeout"]["pool"]):
+        if not self._slots.acquire(timeout=timeout):
             raise httpx.PoolTimeout(BUSY)
         cleanup = ExitStack()
         cleanup.callback(self._slots.release)
@@ -46,13 +74,20 @@ class Pool:
 
 
 class AsyncPool:
-    def __init__(self, create_http: Callable[[], httpx.AsyncClient] | None, size: int) -> None:
+    def __init__(self, url: str, create_http: Callable[[], httpx.AsyncClient] | None, size: int) -> None:
         self.http = create_http() if create_http else httpx.AsyncClient(limits=LIMITS, verify=_tls_context(os.getpid()))
+        self.fast = load_async_sender()(_tls_context(os.getpid())) if not create_http and _is_direct(url) else None
+        self.batcher = AsyncBatcher(size, self.take_slot)
         self._slots = asyncio.Semaphore(size)
 
-    async def take_slot(self, request: httpx.Request) -> AsyncExitStack:
+    async def aclose(self) -> None:
+        await self.http.aclose()
+        if self.fast:
+            await self.fast.aclose()
+
+    async def take_slot(self, timeout: float | None) -> AsyncExitStack:
         try:
-            async with asyncio.timeout(request.extensions["timeout"]["pool"]):
+            async with asyncio.timeout(timeout if self._slots.locked() else None):
                 await self._slots.acquire()
         except TimeoutError:
             raise httpx.PoolTimeout(BUSY) from None

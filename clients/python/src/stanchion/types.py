@@ -53,7 +53,11 @@ class ActionProgress(TypedDict):
     """
     canceled_by: NotRequired[str]
     """
-    Name of the person or API key that has canceled it.
+    Name of the person or API key that has canceled it, or `Stanchion`.
+    """
+    cancel_reason: NotRequired[str]
+    """
+    If the server has canceled it because its author has lost access, a sentence that says how.
     """
 
 
@@ -66,8 +70,9 @@ class ActionWarning(TypedDict):
     """
     `zero_price`, `removed_sale`, `raised_price` for a sale that makes shoppers pay more at
     once, or `price_jump` for a price that more than doubles or falls by more than half. An undo
-    warns only of a `kept_sale`, which is newer than the price that is undone, or less than half
-    of the restored one.
+    has two other kinds. A `kept_sale` is newer than the price that is undone, or less than half
+    of the restored one. `cleared_stock` is for a quantity that becomes 0, because tracking is
+    turned on after units were shipped without it.
     """
     message: str
     """
@@ -516,6 +521,11 @@ class Check(TypedDict):
     """
     Number of tokens; default 1. 0 reads the bucket without taking a token.
     """
+    plan: NotRequired[str | None]
+    """
+    One of a quota's `plans`, whose allowance applies instead of its `burst`. An override of the
+    bucket key still wins.
+    """
     postpaid: NotRequired[bool]
     """
     Whether the cost has already been incurred. If so, the tokens are always taken, even if the
@@ -544,6 +554,11 @@ class CheckInput(TypedDict):
     cost: NotRequired[int | None]
     """
     Number of tokens; default 1. 0 reads the bucket without taking a token.
+    """
+    plan: NotRequired[str | None]
+    """
+    One of a quota's `plans`, whose allowance applies instead of its `burst`. An override of the
+    bucket key still wins.
     """
     postpaid: NotRequired[bool]
     """
@@ -908,6 +923,41 @@ class DeliveryAttemptList(TypedDict):
     items: list[DeliveryAttempt]
     """
     The last 50 successes and the last 50 failures, the newest first.
+    """
+
+
+class DeniedKey(TypedDict):
+    """
+    A bucket key that a limit has denied.
+    """
+
+    key: str
+    """
+    Key of the bucket.
+    """
+    denials: int
+    """
+    Number of denials. It is never too high.
+    """
+
+
+class DeniedKeyList(TypedDict):
+    """
+    Denials of one server in the last 30 to 60 minutes.
+    """
+
+    items: list[DeniedKey]
+    """
+    Up to 20 bucket keys, those with the most denials first.
+    """
+    total: int
+    """
+    Number of denials of all bucket keys.
+    """
+    max_error: int
+    """
+    Number by which `denials` can be too low. It is 0 unless more than 128 bucket keys were
+    denied.
     """
 
 
@@ -1466,6 +1516,11 @@ class HeldLine(TypedDict):
     The SKU. If the product gets a new SKU after the reservation is confirmed, this shows the
     new one.
     """
+    ordered_as: NotRequired[str]
+    """
+    The SKU with which the line was confirmed, as in the order's `totals`. It is present only if
+    `sku` has changed or is shared with another line. Send it with `sku` to name this line.
+    """
     quantity: int
     """
     Number of units, including shipped ones. For a component, this is the total for all bundles
@@ -1514,7 +1569,7 @@ class ImageForm(TypedDict):
 
     file: list[ImageFile]
     """
-    One part for each image. Other fields are ignored, and can total up to 64 KiB.
+    One part for each image. Any other field is rejected.
     """
 
 
@@ -1940,7 +1995,8 @@ class LimitDecision(TypedDict):
     """
     remaining: int
     """
-    Number of whole tokens left.
+    Number of whole tokens left. It can be 0 for a limit that was not checked, because another
+    one had denied the call.
     """
     retry_after_seconds: float
     """
@@ -1955,12 +2011,19 @@ class LimitDecision(TypedDict):
     Maximum number of tokens that could currently be granted beyond the limit. 0 if the limit is
     exact.
     """
+    is_quota: NotRequired[bool]
+    """
+    Present and `true` if the limit is a quota, which resets at once instead of refilling.
+    """
     receipt: NotRequired[str]
     """
     Receipt for `POST /v1/limits/{name}/return`, if the check asked for one. It is missing if
     the check took no tokens from the database: after a denial, with a cost of 0, or during a
     fallback.
     """
+
+
+LimitInputPlans: TypeAlias = dict[str, int]
 
 
 LimitInputRoutes: TypeAlias = list[str]
@@ -2240,8 +2303,7 @@ class OidcAccount(TypedDict):
     """
     email: NotRequired[str | None]
     """
-    The account's verified email address when it was last used; `null` if the provider confirmed
-    none, or if it has not been used since release 0.3.
+    The account's verified email address when it was last used; `null` if none is known.
     """
 
 
@@ -2332,6 +2394,25 @@ class OpeningBalance(TypedDict):
     at: str
     """
     Time of the last of these movements.
+    """
+
+
+class OrderLine(TypedDict):
+    """
+    A quantity of one line of an order.
+    """
+
+    sku: str
+    """
+    The SKU that the line has now, or the one with which it was ordered.
+    """
+    ordered_as: NotRequired[str]
+    """
+    The line's `ordered_as`. It is required if `sku` fits several lines of the order.
+    """
+    quantity: int
+    """
+    Number of units.
     """
 
 
@@ -2849,6 +2930,51 @@ Calendar period after which a quota resets.
 """
 
 
+class QuotaUsage(TypedDict):
+    """
+    What one bucket key has used of a quota.
+    """
+
+    key: str
+    """
+    Key of the bucket.
+    """
+    used: int
+    """
+    Number of tokens, less refunds. A reset sets it to 0.
+    """
+
+
+class QuotaUsagePage(TypedDict):
+    """
+    Page of a quota's usage in one period.
+    """
+
+    starts_at: str
+    """
+    Start of the period.
+    """
+    ends_at: str
+    """
+    End of the period, which is the start of the next one.
+    """
+    exact: bool
+    """
+    False if bucket keys can be missing, or `used` can include the tokens of others. That is so
+    if the quota had more of them than `limiter.buckets`, or if the period ended before the
+    upgrade to 0.5.
+    """
+    items: list[QuotaUsage]
+    """
+    The bucket keys that have used tokens, sorted by their bytes.
+    """
+    next_cursor: NotRequired[str | None]
+    """
+    `cursor` for the next page; `null` on the last page. A page can be short or empty although
+    more follow.
+    """
+
+
 class RaisedPrice(TypedDict):
     """
     A price that rises at once, because a new sale replaces a running one.
@@ -3153,7 +3279,7 @@ class ReservationMovements(TypedDict):
     """
 
 
-ReservationPatchLines: TypeAlias = list[Line]
+ReservationPatchLines: TypeAlias = list[OrderLine]
 
 
 ReservationState: TypeAlias = Literal["held", "confirmed", "fulfilled", "released", "expired"]
@@ -3178,7 +3304,7 @@ class ReturnInput(TypedDict):
     Shipped units that came back. It has either a `location` or `"restock": false`.
     """
 
-    lines: list[Line]
+    lines: list[OrderLine]
     """
     The returned units. A bundle comes back with the components that it was sold with.
     """
@@ -3888,7 +4014,7 @@ class TranslationCounts(TypedDict):
 
 class TranslationInput(TypedDict):
     """
-    A listed row with its new translation. The row's other fields are ignored.
+    A listed row with its new translation.
     """
 
     type: str
@@ -3915,6 +4041,22 @@ class TranslationInput(TypedDict):
     version: str
     """
     `version` of the row.
+    """
+    original: NotRequired[str | None]
+    """
+    Ignored, so that you can send a listed row back.
+    """
+    current: NotRequired[str | None]
+    """
+    Ignored, like `original`.
+    """
+    state: NotRequired[str | None]
+    """
+    Ignored, like `original`.
+    """
+    title: NotRequired[str | None]
+    """
+    Ignored, like `original`.
     """
 
 
@@ -4001,7 +4143,7 @@ class Undone(TypedDict):
     """
 
 
-UnfulfillmentInputLines: TypeAlias = list[Line]
+UnfulfillmentInputLines: TypeAlias = list[OrderLine]
 
 
 UniqueScope: TypeAlias = Literal["unstarted", "unfinished", "unfinished_or_dead", "remembered"]
@@ -4818,6 +4960,17 @@ class BestSellersReport(ReportPage):
     """
 
 
+class BulkCheckInput(TypedDict):
+    """
+    Independent checks.
+    """
+
+    items: list[CheckInput]
+    """
+    Each item is a body of `POST /v1/limits/check`.
+    """
+
+
 class BulkOperation(TypedDict):
     """
     An operation on each product, or on all its variants. It must have only the fields of its
@@ -4846,6 +4999,11 @@ class BulkOperation(TypedDict):
     """
     For `start_sale`: its end; by default none.
     """
+    force: NotRequired[bool | None]
+    """
+    For `start_sale`: confirms that a later `starts_at` ends a running sale, which raises the
+    price at once. By default, such a product is skipped.
+    """
     enabled: NotRequired[bool | None]
     """
     For `set_enabled`: whether the variants are for sale.
@@ -4871,7 +5029,8 @@ class BulkOperation(TypedDict):
     stock: NotRequired[bool | None]
     """
     For `undo`: whether to revert the action's changes of quantities and stock settings too.
-    This requires the scope `stock:write`.
+    It is required if the action has made such changes. `true` requires the scope
+    `stock:write`.
     """
 
 
@@ -5303,7 +5462,7 @@ class FailedJob(TypedDict):
     reason: NotRequired[JobReason | None]
 
 
-FulfillmentInputLines: TypeAlias = list[Line]
+FulfillmentInputLines: TypeAlias = list[OrderLine]
 
 
 class HeartbeatInput(TypedDict):
@@ -5701,6 +5860,10 @@ class LimitBucket(TypedDict):
     debt: int
     """
     Number of tokens below zero, after postpaid costs.
+    """
+    used: NotRequired[int]
+    """
+    Number of tokens that a quota's bucket key has used in this period, whatever its plan.
     """
     retry_after_seconds: float
     """
@@ -6258,7 +6421,7 @@ class QueueList(TypedDict):
 class Quota(TypedDict):
     """
     Calendar of a quota, which allows each bucket key `burst` tokens in each period. It cannot be
-    changed or removed. A response has it only if the request had it too, or had `details=true`.
+    changed or removed.
     """
 
     period: QuotaPeriod
@@ -7307,8 +7470,8 @@ class Action(TypedDict):
     """
     changes_stock: bool
     """
-    Whether it has changed quantities or stock settings, which an undo with `stock: true`
-    reverts.
+    Whether it has changed quantities or stock settings. Its undo must then say in `stock`
+    whether to revert them.
     """
     example: NotRequired[ChangeSubject]
     """
@@ -7321,7 +7484,7 @@ class Action(TypedDict):
     """
     operation: NotRequired[BulkOperation]
     """
-    The operation of a bulk change or an undo; missing if only a later release knows it.
+    The operation of a bulk change or an undo.
     """
     progress: NotRequired[ActionProgress]
     """
@@ -7365,6 +7528,37 @@ class ActionPage(TypedDict):
     next_cursor: NotRequired[str | None]
     """
     Value of `cursor` for the next page; `null` on the last page.
+    """
+
+
+class BulkCheckResult(TypedDict):
+    """
+    Result of one item. It has either a `decision` or a `problem`.
+    """
+
+    decision: NotRequired[CheckResponse]
+    """
+    The response of `POST /v1/limits/check`, whether the check is allowed or denied.
+    """
+    problem: NotRequired[Problem]
+    """
+    Reason why the item has no decision. Its pointers are relative to the item.
+    """
+    headers: dict[str, str]
+    """
+    Those of the headers `ratelimit`, `ratelimit-policy` and `retry-after` that the item would
+    get on its own, with `?enforce`.
+    """
+
+
+class BulkCheckResults(TypedDict):
+    """
+    Results of independent checks.
+    """
+
+    results: list[BulkCheckResult]
+    """
+    One result for each item, in the order of the request.
     """
 
 
@@ -7867,15 +8061,24 @@ class Limit(TypedDict):
     Size of a bucket in tokens. For a quota, it is the number of tokens in each period.
     """
     quota: NotRequired[Quota]
+    plans: NotRequired[dict[str, int]]
+    """
+    Tokens in each period by plan, if the limit is a quota with plans.
+    """
     per: LimitPer
     callers: LimitCallers
     routes: list[str]
     """
     Routes that the limit applies to. Unless `per` is `check`, an empty list means all routes.
     """
+    shared: bool
+    """
+    Whether the limit is set to use the same buckets on all servers. `local` shows the result.
+    """
     local: bool
     """
-    Whether each server has its own buckets, so that N servers admit N times as much.
+    Whether each server has its own buckets, so that N servers admit N times as much. That is so
+    if `shared` is false, or if `limiter.backend` is `memory` and the limit is not durable.
     """
     durable: bool
     """
@@ -7922,6 +8125,11 @@ class LimitInput(TypedDict):
     Size of a bucket in tokens. For a quota, it is the number of tokens in each period.
     """
     quota: NotRequired[Quota]
+    plans: NotRequired[LimitInputPlans]
+    """
+    Tokens in each period for up to 100 plans of a quota. A check that names no plan gets
+    `burst`. This field replaces all plans, so `{}` removes them.
+    """
     per: NotRequired[LimitPer]
     """
     How requests are assigned to buckets. With the default, `check`, your applications check the
@@ -7934,6 +8142,11 @@ class LimitInput(TypedDict):
     routes: NotRequired[LimitInputRoutes]
     """
     Routes that the limit applies to, from `routes` of `GET /v1/limits`; default all of them.
+    """
+    shared: NotRequired[bool]
+    """
+    Whether all servers use the same buckets; default true. With false, each server grants the
+    whole limit, and a request needs no call to the store. Only for limits on routes.
     """
     fallback: NotRequired[Fallback]
     """
@@ -8060,7 +8273,8 @@ class PageVariant(Variant):
 
     availability: Availability
     """
-    Stock level. A bundle has the worst level of its components.
+    Stock level. A bundle has the worst level of its components, given the units that it needs
+    of each.
     """
     locations: NotRequired[list[VariantStock]]
     """
@@ -8505,7 +8719,7 @@ class ActionPreview(TypedDict):
     raised_product_ids: NotRequired[list[str]]
     """
     For `start_sale`, the ids of all checked products for which shoppers would pay more at once,
-    in the shop or in any market.
+    in the shop or in any market. It includes those that are skipped without `force`.
     """
     changes: list[CatalogChange]
     """
@@ -8761,6 +8975,11 @@ class ProductPatch(TypedDict):
     remove_variants: NotRequired[list[str] | None]
     """
     Ids of variants to delete. Their stock is written off. At least one variant must remain.
+    """
+    remove_images: NotRequired[list[str] | None]
+    """
+    Ids of images to delete, such as those that a deleted variant hides. They stay if the save
+    is refused.
     """
     translations: NotRequired[dict[str, Any] | None]
     """

@@ -22,7 +22,7 @@ from contextlib import AbstractContextManager, nullcontext
 from typing import Any, Literal, TypedDict
 
 from ._client import Stanchion
-from ._errors import LeaseLostError, NotFoundError, ProblemError, ValidationError, is_outage, problem_error
+from ._errors import LeaseLostError, NotFoundError, ProblemError, is_outage, problem_error
 from ._job import Handler, RunningJob, Stopped
 from ._outcomes import as_result, clamp, describe
 from ._process import ForkBoundary, exit_after, reset_in_children, stop_on_signal
@@ -404,10 +404,6 @@ class Worker:
             job._is_lost = True
             self._abandon(job, job._failure("given_back"))
         except Exception as error:
-            # During an upgrade, a heartbeat can reach an older server than the claim did.
-            if job._keeps_key and isinstance(error, ValidationError):
-                job._keeps_key = False
-                return self._send_heartbeat(job, timeout)
             logger.warning("cannot renew the lease of %s: %s", job.id, error)
             return False
         return True

@@ -13,6 +13,7 @@ const app = express().set("trust proxy", true);
 
 app.get("/hurried", rateLimit(stanchion, limited), (_, response) => response.json({}));
 app.get("/patient", rateLimit(stanchion, { ...limited, timeoutMs: 240_000 }), (_, response) => response.json({}));
+app.get("/open", rateLimit(stanchion, { ...limited, failOpen: true }), (_, response) => response.json({}));
 app.post("/buy/:sku", async (request, response) => {
   try {
     response.json(await stanchion.createReservation({ lines: [{ sku: request.params.sku, quantity: 1 }] }));

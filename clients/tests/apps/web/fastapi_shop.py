@@ -14,10 +14,12 @@ stanchion = AsyncStanchion(
 limited = {"stanchion": stanchion, "limit": "fastapi", "key": lambda scope: client_address(scope, proxies=1)}
 app.add_middleware(RateLimitMiddleware, **limited, applies=lambda scope: scope["path"] == "/hurried")
 app.add_middleware(RateLimitMiddleware, **limited, applies=lambda scope: scope["path"] == "/patient", timeout=240)
+app.add_middleware(RateLimitMiddleware, **limited, applies=lambda scope: scope["path"] == "/open", fail_open=True)
 
 
 @app.get("/hurried")
 @app.get("/patient")
+@app.get("/open")
 async def page():
     return {}
 

@@ -30,8 +30,7 @@ export class Operations extends Transport {
   /**
    * Get metrics in the Prometheus text format (`GET /metrics`).
    *
-   * No credentials are required on a separate address for metrics. If the server listens on a loopback address only, they are required
-   * only for a request that a proxy has forwarded.
+   * If `server.metrics_listen` is set, this route is served only at that address, where it needs no credentials.
    */
   getMetrics(options?: RequestOptions): Promise<string> {
     return this.send({ method: "GET", path: `/metrics`, retry: "safe", returns: "text" }, options);
@@ -77,7 +76,11 @@ export class Operations extends Transport {
    *
    * The action runs in the background, survives a restart, and changes each product once. Poll its URL until `progress.finished` is
    * true, and then list what it has skipped. To restore a deleted product, undo its deletion. `delete` skips products that have units,
-   * unless you also have the scope `stock:write`. An undo with `stock: true` requires that scope.
+   * unless you also have the scope `stock:write`. The undo of an action that has changed stock must have `stock: true`, which requires
+   * that scope, or `stock: false`.
+   *
+   * The undo of a running import stops it, and waits for the batch that it is writing. An action stops with a `progress.cancel_reason`
+   * if its author loses the right to it.
    *
    * Send an `Idempotency-Key`, so that a retry does not raise the prices a second time.
    */
@@ -88,7 +91,7 @@ export class Operations extends Transport {
   /**
    * Preview a bulk change or an undo (`POST /v1/actions/preview`).
    *
-   * Counts what would change, shows a sample, and warns of surprising prices. It writes nothing. It takes no locks either, so it
+   * Counts what would change, shows a sample, and warns of surprising prices and of stock that goes off sale. It writes nothing, and
    * cannot foresee that a cart, an order or a bundle prevents a change.
    */
   previewAction(body: schema.ActionInput, options?: RequestOptions): Promise<schema.ActionPreview> {
@@ -255,6 +258,7 @@ export class Operations extends Transport {
           "complete",
           "withdraw",
           "set_stock",
+          "force",
           "default_location",
           "dry_run",
         ],
@@ -266,8 +270,8 @@ export class Operations extends Transport {
   /**
    * List categories, sorted by key (`GET /v1/categories`).
    *
-   * Callers without `catalog:write` see only categories that have an active product or a rule, directly or in a descendant, and only
-   * active products in `featured`.
+   * Callers without `catalog:write` see only categories that have an active product, directly, by their rule or in a descendant, and
+   * only active products in `featured`.
    */
   listCategories(options?: RequestOptions & Query<"list_categories">): Promise<schema.CategoryList> {
     return this.send({ method: "GET", path: `/v1/categories`, retry: "safe", returns: "json", options: ["details", "locale"] }, options);
@@ -607,8 +611,8 @@ export class Operations extends Transport {
   /**
    * Create an API key (`POST /v1/keys`).
    *
-   * The response contains the secret. You cannot read it again later, because only a keyed hash is stored. The new key stays valid
-   * when the key that created it is revoked, unless that key is revoked with `descendants=true`.
+   * The response contains the secret. You cannot read it again later, because only a keyed hash is stored. When you revoke the key
+   * that created it, you choose whether the new key stays valid.
    *
    * A person must have signed in within the last ten minutes. After they are removed or get another role or password, their keys and
    * the descendants of those keys stay valid, but can no longer manage people or keys. If their role comes from a group, their keys
@@ -630,8 +634,10 @@ export class Operations extends Transport {
   /**
    * Revoke an API key (`DELETE /v1/keys/{id}`).
    *
-   * This server rejects the key immediately, and all other servers do so within a second. Any keys that it created stay valid, and the
-   * response lists them. `descendants=true` revokes them too, even if the key itself is already revoked.
+   * This server rejects the key immediately, and all other servers do so within a second.
+   *
+   * If it has created keys that are still valid, you must choose what becomes of them. `descendants=true` revokes them too, even if
+   * the key itself is already revoked. With `descendants=false`, they stay valid, and the response lists them.
    */
   revokeKey(id: string, options?: RequestOptions & Query<"revoke_key">): Promise<schema.ValidDescendants | undefined> {
     return this.send(
@@ -665,6 +671,18 @@ export class Operations extends Transport {
   }
 
   /**
+   * Check rate limits in bulk (`POST /v1/limits/check/bulk`).
+   *
+   * Decides up to 100 independent checks, such as those of different visitors. Each item has its own result, so a denied or invalid
+   * one does not affect the others. Each counts toward your own rate limits like a request of `POST /v1/limits/check`.
+   *
+   * Repeating the request takes the tokens again.
+   */
+  checkLimitsInBulk(body: schema.BulkCheckInput, options?: RequestOptions): Promise<schema.BulkCheckResults> {
+    return this.send({ method: "POST", path: `/v1/limits/check/bulk`, retry: "never", returns: "json", body }, options);
+  }
+
+  /**
    * Get a rate limit (`GET /v1/limits/{name}`).
    */
   getLimit(name: string, options?: RequestOptions & Query<"get_limit">): Promise<schema.Limit> {
@@ -677,15 +695,15 @@ export class Operations extends Transport {
    * The change applies to this server immediately and to all other servers within two seconds. Buckets keep their tokens, up to the
    * new burst. With `If-Match`, the limit is updated only if its `ETag` matches.
    *
-   * Omitted fields keep their values. Only if `per` changes from or to `check` do `callers`, `routes`, `fallback`, `servers` and
-   * `initial` return to their defaults.
+   * Omitted fields keep their values. Only if `per` changes from or to `check` do `callers`, `routes`, `shared`, `fallback`, `servers`
+   * and `initial` return to their defaults.
    *
-   * With `quota`, the limit allows `burst` tokens in each day or month instead of refilling at a rate. A new `burst` keeps what was
-   * used.
+   * With `quota`, the limit allows `burst` tokens in each day or month instead of refilling at a rate. A new `burst` or new `plans`
+   * keep what was used.
    *
    * With `per`, the limit protects routes of this API. It then fails open, and never covers the routes that manage limits or those
-   * that an operator needs during an incident. An API key that is restricted to certain limits cannot change `per`, `callers` or
-   * `routes`.
+   * that an operator needs during an incident. An API key that is restricted to certain limits cannot change `per`, `callers`,
+   * `routes` or `shared`.
    */
   putLimit(name: string, body: schema.LimitInput, options?: RequestOptions & Partial<Conditional>): Promise<schema.Limit> {
     return this.send(
@@ -714,7 +732,7 @@ export class Operations extends Transport {
    */
   getBucket(name: string, options: RequestOptions & Query<"get_bucket">): Promise<schema.LimitBucket> {
     return this.send(
-      { method: "GET", path: `/v1/limits/${segment(name)}/bucket`, retry: "safe", returns: "json", options: ["key"] },
+      { method: "GET", path: `/v1/limits/${segment(name)}/bucket`, retry: "safe", returns: "json", options: ["key", "plan"] },
       options,
     );
   }
@@ -731,7 +749,14 @@ export class Operations extends Transport {
     options: RequestOptions & Query<"refund_tokens"> & Idempotent,
   ): Promise<schema.LimitBucket> {
     return this.send(
-      { method: "POST", path: `/v1/limits/${segment(name)}/bucket/refund`, retry: "keyed", returns: "json", body, options: ["key"] },
+      {
+        method: "POST",
+        path: `/v1/limits/${segment(name)}/bucket/refund`,
+        retry: "keyed",
+        returns: "json",
+        body,
+        options: ["key", "plan"],
+      },
       options,
     );
   }
@@ -746,6 +771,16 @@ export class Operations extends Transport {
       { method: "POST", path: `/v1/limits/${segment(name)}/bucket/reset`, retry: "never", returns: "json", options: ["key"] },
       options,
     );
+  }
+
+  /**
+   * List the bucket keys that a limit denies most (`GET /v1/limits/{name}/denials`).
+   *
+   * Each server counts its own denials in memory, so with several servers you get the share of the one that responds. For a limit in
+   * shadow mode, it counts the requests that would be denied.
+   */
+  listDeniedKeys(name: string, options?: RequestOptions): Promise<schema.DeniedKeyList> {
+    return this.send({ method: "GET", path: `/v1/limits/${segment(name)}/denials`, retry: "safe", returns: "json" }, options);
   }
 
   /**
@@ -790,6 +825,26 @@ export class Operations extends Transport {
    */
   returnTokens(name: string, body: schema.ReceiptInput, options?: RequestOptions): Promise<void> {
     return this.send({ method: "POST", path: `/v1/limits/${segment(name)}/return`, retry: "safe", returns: "json", body }, options);
+  }
+
+  /**
+   * List a quota's usage (`GET /v1/limits/{name}/usage`).
+   *
+   * To bill a period, list it as `previous` at any time during the next one. A cursor stays in its period, even if that ends while you
+   * read the pages.
+   *
+   * A limit that is not a quota has no usage, and gets 404.
+   */
+  listQuotaUsage(name: string, options?: RequestOptions & Query<"list_quota_usage">): Promise<schema.QuotaUsagePage> {
+    return this.send(
+      { method: "GET", path: `/v1/limits/${segment(name)}/usage`, retry: "safe", returns: "json", options: ["period", "limit", "cursor"] },
+      options,
+    );
+  }
+
+  /** Iterates over the items of all pages of {@link listQuotaUsage}. */
+  iterateQuotaUsage(name: string, options?: RequestOptions & Query<"list_quota_usage">): AsyncGenerator<schema.QuotaUsage, void> {
+    return paginate((next) => this.listQuotaUsage(name, { ...options, ...next }));
   }
 
   /**
@@ -1133,9 +1188,13 @@ export class Operations extends Transport {
    * `price` that you have not changed. And each field that it has is replaced as a whole, so an attribute that is missing from
    * `attributes` is removed. Fields and variants that the body omits stay as they are, so saving a public page loses nothing private.
    */
-  putProduct(product: string, body: schema.ProductPatch, options: RequestOptions & Conditional): Promise<schema.Product> {
+  putProduct(
+    product: string,
+    body: schema.ProductPatch,
+    options: RequestOptions & Query<"put_product"> & Conditional,
+  ): Promise<schema.Product> {
     return this.send(
-      { method: "PUT", path: `/v1/products/${segment(product)}`, retry: "never", returns: "json", body, options: ["ifMatch"] },
+      { method: "PUT", path: `/v1/products/${segment(product)}`, retry: "never", returns: "json", body, options: ["force", "ifMatch"] },
       options,
     );
   }
@@ -1160,18 +1219,22 @@ export class Operations extends Transport {
   /**
    * Update a product and its variants (`PATCH /v1/products/{product}`).
    *
-   * Changes the product's own fields, adds, changes and removes variants, and sets their stock, all or nothing. The body is a JSON
-   * Merge Patch (RFC 7396), except for `variants`: each item is a patch of the variant with its `id` or its `sku`, or else a new
-   * variant. Variants that it does not list stay as they are.
+   * Changes the product's own fields, adds, changes and removes variants, sets their stock, and deletes images, all or nothing. The
+   * body is a JSON Merge Patch (RFC 7396), except for `variants`: each item is a patch of the variant with its `id` or its `sku`, or
+   * else a new variant. Variants that it does not list stay as they are.
    *
    * `If-Match` fails only if the product's own fields have been edited since you read it, or a variant that you change or remove, or
    * if a quantity that you change has been saved since. Removing a variant or changing a SKU counts as an edit of the product. Setting
    * `stock`, or removing a variant that has units, also requires the scope `stock:write`. A person also needs it to turn off
    * `track_stock`.
    */
-  updateProduct(product: string, body: schema.ProductPatch, options: RequestOptions & Conditional): Promise<schema.Product> {
+  updateProduct(
+    product: string,
+    body: schema.ProductPatch,
+    options: RequestOptions & Query<"update_product"> & Conditional,
+  ): Promise<schema.Product> {
     return this.send(
-      { method: "PATCH", path: `/v1/products/${segment(product)}`, retry: "never", returns: "json", body, options: ["ifMatch"] },
+      { method: "PATCH", path: `/v1/products/${segment(product)}`, retry: "never", returns: "json", body, options: ["force", "ifMatch"] },
       options,
     );
   }
@@ -1451,7 +1514,14 @@ export class Operations extends Transport {
     options?: RequestOptions & Idempotent & Partial<Conditional>,
   ): Promise<schema.Reservation> {
     return this.send(
-      { method: "PATCH", path: `/v1/reservations/${segment(id)}`, retry: "keyed", returns: "json", body: cart(body), options: ["ifMatch"] },
+      {
+        method: "PATCH",
+        path: `/v1/reservations/${segment(id)}`,
+        retry: "keyed",
+        returns: "json",
+        body: cart(body, { isOrder: true }),
+        options: ["ifMatch"],
+      },
       options,
     );
   }
@@ -1515,7 +1585,7 @@ export class Operations extends Transport {
         path: `/v1/reservations/${segment(id)}/fulfill`,
         retry: "keyed",
         returns: "json",
-        body: cart(body),
+        body: cart(body, { isOrder: true }),
         options: ["ifMatch"],
       },
       options,
@@ -1565,7 +1635,7 @@ export class Operations extends Transport {
         path: `/v1/reservations/${segment(id)}/returns`,
         retry: "keyed",
         returns: "json",
-        body: cart(body),
+        body: cart(body, { isOrder: true }),
         options: ["ifMatch"],
       },
       options,
@@ -1590,7 +1660,7 @@ export class Operations extends Transport {
         path: `/v1/reservations/${segment(id)}/unfulfill`,
         retry: "keyed",
         returns: "json",
-        body: cart(body),
+        body: cart(body, { isOrder: true }),
         options: ["ifMatch"],
       },
       options,
@@ -2033,7 +2103,14 @@ export class Operations extends Transport {
    */
   putVariant(id: string, body: schema.VariantPatch, options: RequestOptions & Query<"put_variant"> & Conditional): Promise<schema.Variant> {
     return this.send(
-      { method: "PUT", path: `/v1/variants/${segment(id)}`, retry: "never", returns: "json", body, options: ["details", "ifMatch"] },
+      {
+        method: "PUT",
+        path: `/v1/variants/${segment(id)}`,
+        retry: "never",
+        returns: "json",
+        body,
+        options: ["details", "force", "ifMatch"],
+      },
       options,
     );
   }
@@ -2042,7 +2119,8 @@ export class Operations extends Transport {
    * Delete a variant (`DELETE /v1/variants/{id}`).
    *
    * Its stock is written off, so a variant that has units at any location also requires the scope `stock:write`. A variant cannot be
-   * deleted while it is in a cart, in an unshipped order or in a bundle, or if it is the last one of its product.
+   * deleted while it is in a cart, in an unshipped order or in a bundle, or if it is the last one of its product. A disabled variant
+   * cannot be deleted while it has an image that no other variant has, because shoppers would then see that image.
    */
   deleteVariant(id: string, options: RequestOptions & Conditional): Promise<void> {
     return this.send(
@@ -2065,7 +2143,14 @@ export class Operations extends Transport {
     options: RequestOptions & Query<"update_variant"> & Conditional,
   ): Promise<schema.Variant> {
     return this.send(
-      { method: "PATCH", path: `/v1/variants/${segment(id)}`, retry: "never", returns: "json", body, options: ["details", "ifMatch"] },
+      {
+        method: "PATCH",
+        path: `/v1/variants/${segment(id)}`,
+        retry: "never",
+        returns: "json",
+        body,
+        options: ["details", "force", "ifMatch"],
+      },
       options,
     );
   }
@@ -2144,8 +2229,8 @@ export class Operations extends Transport {
   /**
    * List a webhook's failed events (`GET /v1/webhooks/{name}/failed-events`).
    *
-   * These events kept failing while others were delivered. They are retried for a day. Resume the webhook to send them again. Once the
-   * oldest has waited for 30 days, or there are more than 100,000, one `feed.gap` replaces them. You also need the scopes for the
+   * These events kept failing while others were delivered. They are retried for a week. Resume the webhook to send them again. Once
+   * the oldest has waited for 30 days, or there are more than 100,000, one `feed.gap` replaces them. You also need the scopes for the
    * webhook's event types.
    */
   listFailedEvents(name: string, options?: RequestOptions & Query<"list_failed_events">): Promise<schema.FailedEventPage> {

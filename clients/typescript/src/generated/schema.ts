@@ -55,8 +55,8 @@ export interface paths {
         };
         /**
          * Get metrics in the Prometheus text format
-         * @description No credentials are required on a separate address for metrics. If the server listens on a
-         *     loopback address only, they are required only for a request that a proxy has forwarded.
+         * @description If `server.metrics_listen` is set, this route is served only at that address, where it needs no
+         *     credentials.
          */
         get: operations["get_metrics"];
         put?: never;
@@ -126,7 +126,11 @@ export interface paths {
          * @description The action runs in the background, survives a restart, and changes each product once. Poll its
          *     URL until `progress.finished` is true, and then list what it has skipped. To restore a deleted
          *     product, undo its deletion. `delete` skips products that have units, unless you also have the
-         *     scope `stock:write`. An undo with `stock: true` requires that scope.
+         *     scope `stock:write`. The undo of an action that has changed stock must have `stock: true`, which
+         *     requires that scope, or `stock: false`.
+         *
+         *     The undo of a running import stops it, and waits for the batch that it is writing. An action
+         *     stops with a `progress.cancel_reason` if its author loses the right to it.
          *
          *     Send an `Idempotency-Key`, so that a retry does not raise the prices a second time.
          */
@@ -148,8 +152,9 @@ export interface paths {
         put?: never;
         /**
          * Preview a bulk change or an undo
-         * @description Counts what would change, shows a sample, and warns of surprising prices. It writes nothing. It
-         *     takes no locks either, so it cannot foresee that a cart, an order or a bundle prevents a change.
+         * @description Counts what would change, shows a sample, and warns of surprising prices and of stock that goes
+         *     off sale. It writes nothing, and cannot foresee that a cart, an order or a bundle prevents a
+         *     change.
          */
         post: operations["preview_action"];
         delete?: never;
@@ -381,8 +386,8 @@ export interface paths {
         };
         /**
          * List categories, sorted by key
-         * @description Callers without `catalog:write` see only categories that have an active product or a rule,
-         *     directly or in a descendant, and only active products in `featured`.
+         * @description Callers without `catalog:write` see only categories that have an active product, directly, by
+         *     their rule or in a descendant, and only active products in `featured`.
          */
         get: operations["list_categories"];
         put?: never;
@@ -909,8 +914,7 @@ export interface paths {
         /**
          * Create an API key
          * @description The response contains the secret. You cannot read it again later, because only a keyed hash is
-         *     stored. The new key stays valid when the key that created it is revoked, unless that key is
-         *     revoked with `descendants=true`.
+         *     stored. When you revoke the key that created it, you choose whether the new key stays valid.
          *
          *     A person must have signed in within the last ten minutes. After they are removed or get another
          *     role or password, their keys and the descendants of those keys stay valid, but can no longer
@@ -955,9 +959,11 @@ export interface paths {
         post?: never;
         /**
          * Revoke an API key
-         * @description This server rejects the key immediately, and all other servers do so within a second. Any keys
-         *     that it created stay valid, and the response lists them. `descendants=true` revokes them too,
-         *     even if the key itself is already revoked.
+         * @description This server rejects the key immediately, and all other servers do so within a second.
+         *
+         *     If it has created keys that are still valid, you must choose what becomes of them.
+         *     `descendants=true` revokes them too, even if the key itself is already revoked. With
+         *     `descendants=false`, they stay valid, and the response lists them.
          */
         delete: operations["revoke_key"];
         options?: never;
@@ -1015,6 +1021,30 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/limits/check/bulk": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Check rate limits in bulk
+         * @description Decides up to 100 independent checks, such as those of different visitors. Each item has its own
+         *     result, so a denied or invalid one does not affect the others. Each counts toward your own rate
+         *     limits like a request of `POST /v1/limits/check`.
+         *
+         *     Repeating the request takes the tokens again.
+         */
+        post: operations["check_limits_in_bulk"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/limits/{name}": {
         parameters: {
             query?: never;
@@ -1031,14 +1061,14 @@ export interface paths {
          *     its `ETag` matches.
          *
          *     Omitted fields keep their values. Only if `per` changes from or to `check` do `callers`,
-         *     `routes`, `fallback`, `servers` and `initial` return to their defaults.
+         *     `routes`, `shared`, `fallback`, `servers` and `initial` return to their defaults.
          *
          *     With `quota`, the limit allows `burst` tokens in each day or month instead of refilling at a
-         *     rate. A new `burst` keeps what was used.
+         *     rate. A new `burst` or new `plans` keep what was used.
          *
          *     With `per`, the limit protects routes of this API. It then fails open, and never covers the
          *     routes that manage limits or those that an operator needs during an incident. An API key that is
-         *     restricted to certain limits cannot change `per`, `callers` or `routes`.
+         *     restricted to certain limits cannot change `per`, `callers`, `routes` or `shared`.
          */
         put: operations["put_limit"];
         post?: never;
@@ -1116,6 +1146,27 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/limits/{name}/denials": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List the bucket keys that a limit denies most
+         * @description Each server counts its own denials in memory, so with several servers you get the share of the
+         *     one that responds. For a limit in shadow mode, it counts the requests that would be denied.
+         */
+        get: operations["list_denied_keys"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/limits/{name}/override": {
         parameters: {
             query?: never;
@@ -1177,6 +1228,29 @@ export interface paths {
          *     succeeds, but the new period gets no tokens.
          */
         post: operations["return_tokens"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/limits/{name}/usage": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List a quota's usage
+         * @description To bill a period, list it as `previous` at any time during the next one. A cursor stays in its
+         *     period, even if that ends while you read the pages.
+         *
+         *     A limit that is not a quota has no usage, and gets 404.
+         */
+        get: operations["list_quota_usage"];
+        put?: never;
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -1673,10 +1747,10 @@ export interface paths {
         head?: never;
         /**
          * Update a product and its variants
-         * @description Changes the product's own fields, adds, changes and removes variants, and sets their stock, all
-         *     or nothing. The body is a JSON Merge Patch (RFC 7396), except for `variants`: each item is a
-         *     patch of the variant with its `id` or its `sku`, or else a new variant. Variants that it does
-         *     not list stay as they are.
+         * @description Changes the product's own fields, adds, changes and removes variants, sets their stock, and
+         *     deletes images, all or nothing. The body is a JSON Merge Patch (RFC 7396), except for
+         *     `variants`: each item is a patch of the variant with its `id` or its `sku`, or else a new
+         *     variant. Variants that it does not list stay as they are.
          *
          *     `If-Match` fails only if the product's own fields have been edited since you read it, or a
          *     variant that you change or remove, or if a quantity that you change has been saved since.
@@ -2770,7 +2844,8 @@ export interface paths {
          * Delete a variant
          * @description Its stock is written off, so a variant that has units at any location also requires the scope
          *     `stock:write`. A variant cannot be deleted while it is in a cart, in an unshipped order or in a
-         *     bundle, or if it is the last one of its product.
+         *     bundle, or if it is the last one of its product. A disabled variant cannot be deleted while it
+         *     has an image that no other variant has, because shoppers would then see that image.
          */
         delete: operations["delete_variant"];
         options?: never;
@@ -2895,7 +2970,7 @@ export interface paths {
         };
         /**
          * List a webhook's failed events
-         * @description These events kept failing while others were delivered. They are retried for a day. Resume the
+         * @description These events kept failing while others were delivered. They are retried for a week. Resume the
          *     webhook to send them again. Once the oldest has waited for 30 days, or there are more than
          *     100,000, one `feed.gap` replaces them. You also need the scopes for the webhook's event types.
          */
@@ -3096,8 +3171,8 @@ export interface components {
              */
             change_count: number;
             /**
-             * @description Whether it has changed quantities or stock settings, which an undo with `stock: true`
-             *     reverts.
+             * @description Whether it has changed quantities or stock settings. Its undo must then say in `stock`
+             *     whether to revert them.
              */
             changes_stock: boolean;
             /** @description One of its changes. */
@@ -3107,7 +3182,7 @@ export interface components {
              *     `FieldDiff`. Missing if their old and new values exceed 64 KiB.
              */
             example_fields?: string[];
-            /** @description The operation of a bulk change or an undo; missing if only a later release knows it. */
+            /** @description The operation of a bulk change or an undo. */
             operation?: components["schemas"]["BulkOperation"];
             /** @description The progress of a bulk change or an undo. */
             progress?: components["schemas"]["ActionProgress"];
@@ -3189,7 +3264,7 @@ export interface components {
             product_ids?: string[];
             /**
              * @description For `start_sale`, the ids of all checked products for which shoppers would pay more at once,
-             *     in the shop or in any market.
+             *     in the shop or in any market. It includes those that are skipped without `force`.
              */
             raised_product_ids?: string[];
             /** @description The first changes, with at most 100 fields in all. */
@@ -3218,16 +3293,19 @@ export interface components {
             skipped: number;
             /** @description Whether the action has ended, also if it was canceled. */
             finished: boolean;
-            /** @description Name of the person or API key that has canceled it. */
+            /** @description Name of the person or API key that has canceled it, or `Stanchion`. */
             canceled_by?: string;
+            /** @description If the server has canceled it because its author has lost access, a sentence that says how. */
+            cancel_reason?: string;
         };
         /** @description All warnings of one kind. */
         ActionWarning: {
             /**
              * @description `zero_price`, `removed_sale`, `raised_price` for a sale that makes shoppers pay more at
              *     once, or `price_jump` for a price that more than doubles or falls by more than half. An undo
-             *     warns only of a `kept_sale`, which is newer than the price that is undone, or less than half
-             *     of the restored one.
+             *     has two other kinds. A `kept_sale` is newer than the price that is undone, or less than half
+             *     of the restored one. `cleared_stock` is for a quantity that becomes 0, because tracking is
+             *     turned on after units were shipped without it.
              */
             kind: string;
             /** @description Explanation, as a sentence. */
@@ -3491,6 +3569,30 @@ export interface components {
             /** @description Products by their sold units, the most first. */
             items: components["schemas"]["BestSeller"][];
         };
+        /** @description Independent checks. */
+        BulkCheckInput: {
+            /** @description Each item is a body of `POST /v1/limits/check`. */
+            items: components["schemas"]["CheckInput"][];
+        };
+        /** @description Result of one item. It has either a `decision` or a `problem`. */
+        BulkCheckResult: {
+            /** @description The response of `POST /v1/limits/check`, whether the check is allowed or denied. */
+            decision?: components["schemas"]["CheckResponse"];
+            /** @description Reason why the item has no decision. Its pointers are relative to the item. */
+            problem?: components["schemas"]["Problem"];
+            /**
+             * @description Those of the headers `ratelimit`, `ratelimit-policy` and `retry-after` that the item would
+             *     get on its own, with `?enforce`.
+             */
+            headers: {
+                [key: string]: string;
+            };
+        };
+        /** @description Results of independent checks. */
+        BulkCheckResults: {
+            /** @description One result for each item, in the order of the request. */
+            results: components["schemas"]["BulkCheckResult"][];
+        };
         /**
          * @description An operation on each product, or on all its variants. It must have only the fields of its
          *     `type`.
@@ -3520,6 +3622,11 @@ export interface components {
              * @description For `start_sale`: its end; by default none.
              */
             ends_at?: string | null;
+            /**
+             * @description For `start_sale`: confirms that a later `starts_at` ends a running sale, which raises the
+             *     price at once. By default, such a product is skipped.
+             */
+            force?: boolean | null;
             /** @description For `set_enabled`: whether the variants are for sale. */
             enabled?: boolean | null;
             /**
@@ -3539,7 +3646,8 @@ export interface components {
             action_id?: string | null;
             /**
              * @description For `undo`: whether to revert the action's changes of quantities and stock settings too.
-             *     This requires the scope `stock:write`.
+             *     It is required if the action has made such changes. `true` requires the scope
+             *     `stock:write`.
              */
             stock?: boolean | null;
         };
@@ -3810,6 +3918,11 @@ export interface components {
              */
             cost?: number | null;
             /**
+             * @description One of a quota's `plans`, whose allowance applies instead of its `burst`. An override of the
+             *     bucket key still wins.
+             */
+            plan?: string | null;
+            /**
              * @description Whether the cost has already been incurred. If so, the tokens are always taken, even if the
              *     bucket goes below zero, and the call is allowed if the bucket had a token before.
              */
@@ -3837,6 +3950,11 @@ export interface components {
              * @description Number of tokens; default 1. 0 reads the bucket without taking a token.
              */
             cost?: number | null;
+            /**
+             * @description One of a quota's `plans`, whose allowance applies instead of its `burst`. An override of the
+             *     bucket key still wins.
+             */
+            plan?: string | null;
             /**
              * @description Whether the cost has already been incurred. If so, the tokens are always taken, even if the
              *     bucket goes below zero, and the call is allowed if the bucket had a token before.
@@ -4261,6 +4379,32 @@ export interface components {
             /** @description The last 50 successes and the last 50 failures, the newest first. */
             items: components["schemas"]["DeliveryAttempt"][];
         };
+        /** @description A bucket key that a limit has denied. */
+        DeniedKey: {
+            /** @description Key of the bucket. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Number of denials. It is never too high.
+             */
+            denials: number;
+        };
+        /** @description Denials of one server in the last 30 to 60 minutes. */
+        DeniedKeyList: {
+            /** @description Up to 20 bucket keys, those with the most denials first. */
+            items: components["schemas"]["DeniedKey"][];
+            /**
+             * Format: int64
+             * @description Number of denials of all bucket keys.
+             */
+            total: number;
+            /**
+             * Format: int64
+             * @description Number by which `denials` can be too low. It is 0 unless more than 128 bucket keys were
+             *     denied.
+             */
+            max_error: number;
+        };
         /** @description State of a service that the server uses. */
         DependencyState: {
             /**
@@ -4670,7 +4814,7 @@ export interface components {
              */
             occurred_at?: string | null;
         };
-        FulfillmentInputLines: components["schemas"]["Line"][];
+        FulfillmentInputLines: components["schemas"]["OrderLine"][];
         /**
          * @description Kind of a change.
          * @enum {string}
@@ -4784,6 +4928,11 @@ export interface components {
              */
             sku: string;
             /**
+             * @description The SKU with which the line was confirmed, as in the order's `totals`. It is present only if
+             *     `sku` has changed or is shared with another line. Send it with `sku` to name this line.
+             */
+            ordered_as?: string;
+            /**
              * Format: int64
              * @description Number of units, including shipped ones. For a component, this is the total for all bundles
              *     in its line.
@@ -4893,7 +5042,7 @@ export interface components {
         ImageFile: string;
         /** @description Form with images. */
         ImageForm: {
-            /** @description One part for each image. Other fields are ignored, and can total up to 64 KiB. */
+            /** @description One part for each image. Any other field is rejected. */
             file: components["schemas"]["ImageFile"][];
         };
         /** @description Fields of an image that clients set. Missing fields keep their values. */
@@ -5619,11 +5768,20 @@ export interface components {
              */
             burst: number;
             quota?: components["schemas"]["Quota"];
+            /** @description Tokens in each period by plan, if the limit is a quota with plans. */
+            plans?: {
+                [key: string]: number;
+            };
             per: components["schemas"]["LimitPer"];
             callers: components["schemas"]["LimitCallers"];
             /** @description Routes that the limit applies to. Unless `per` is `check`, an empty list means all routes. */
             routes: string[];
-            /** @description Whether each server has its own buckets, so that N servers admit N times as much. */
+            /** @description Whether the limit is set to use the same buckets on all servers. `local` shows the result. */
+            shared: boolean;
+            /**
+             * @description Whether each server has its own buckets, so that N servers admit N times as much. That is so
+             *     if `shared` is false, or if `limiter.backend` is `memory` and the limit is not durable.
+             */
             local: boolean;
             /** @description Whether the buckets are in the database, whichever store `limiter.backend` selects. */
             durable: boolean;
@@ -5677,6 +5835,11 @@ export interface components {
              */
             debt: number;
             /**
+             * Format: int64
+             * @description Number of tokens that a quota's bucket key has used in this period, whatever its plan.
+             */
+            used?: number;
+            /**
              * Format: double
              * @description Seconds until the bucket has a token.
              */
@@ -5700,7 +5863,8 @@ export interface components {
             limit: string;
             /**
              * Format: int64
-             * @description Number of whole tokens left.
+             * @description Number of whole tokens left. It can be 0 for a limit that was not checked, because another
+             *     one had denied the call.
              */
             remaining: number;
             /**
@@ -5719,6 +5883,8 @@ export interface components {
              *     exact.
              */
             bound: number;
+            /** @description Present and `true` if the limit is a quota, which resets at once instead of refilling. */
+            is_quota?: boolean;
             /**
              * @description Receipt for `POST /v1/limits/{name}/return`, if the check asked for one. It is missing if
              *     the check took no tokens from the database: after a denial, with a cost of 0, or during a
@@ -5741,6 +5907,11 @@ export interface components {
             burst: number;
             quota?: components["schemas"]["Quota"];
             /**
+             * @description Tokens in each period for up to 100 plans of a quota. A check that names no plan gets
+             *     `burst`. This field replaces all plans, so `{}` removes them.
+             */
+            plans?: components["schemas"]["LimitInputPlans"];
+            /**
              * @description How requests are assigned to buckets. With the default, `check`, your applications check the
              *     limit themselves. With any other value, the limit applies to this API's routes.
              */
@@ -5749,6 +5920,11 @@ export interface components {
             callers?: components["schemas"]["LimitCallers"];
             /** @description Routes that the limit applies to, from `routes` of `GET /v1/limits`; default all of them. */
             routes?: components["schemas"]["LimitInputRoutes"];
+            /**
+             * @description Whether all servers use the same buckets; default true. With false, each server grants the
+             *     whole limit, and a request needs no call to the store. Only for limits on routes.
+             */
+            shared?: boolean;
             /**
              * @description Decision if the buckets are unavailable; default `deny`. On routes, the default is `share`,
              *     and `deny` is not allowed.
@@ -5776,6 +5952,10 @@ export interface components {
              *     `full`.
              */
             initial?: components["schemas"]["InitialTokens"];
+        };
+        /** @example {} */
+        LimitInputPlans: {
+            [key: string]: number;
         };
         /** @example [] */
         LimitInputRoutes: string[];
@@ -6343,10 +6523,7 @@ export interface components {
             issuer: string;
             /** @description The account's id there, from the claim `sub`. */
             subject: string;
-            /**
-             * @description The account's verified email address when it was last used; `null` if the provider confirmed
-             *     none, or if it has not been used since release 0.3.
-             */
+            /** @description The account's verified email address when it was last used; `null` if none is known. */
             email?: string | null;
         };
         /** @description The identity provider's response for the account to link. */
@@ -6414,6 +6591,22 @@ export interface components {
              */
             at: string;
         };
+        /** @description A quantity of one line of an order. */
+        OrderLine: {
+            /**
+             * @description The SKU that the line has now, or the one with which it was ordered.
+             * @example TENT-1
+             */
+            sku: string;
+            /** @description The line's `ordered_as`. It is required if `sku` fits several lines of the order. */
+            ordered_as?: string;
+            /**
+             * Format: int64
+             * @description Number of units.
+             * @example 2
+             */
+            quantity: number;
+        };
         /** @description Rate and burst for one key. */
         OverrideInput: {
             /** @description Required, except for a quota, whose rate follows from its `burst`. */
@@ -6442,7 +6635,10 @@ export interface components {
         };
         /** @description A variant with its availability. */
         PageVariant: components["schemas"]["Variant"] & {
-            /** @description Stock level. A bundle has the worst level of its components. */
+            /**
+             * @description Stock level. A bundle has the worst level of its components, given the units that it needs
+             *     of each.
+             */
             availability: components["schemas"]["Availability"];
             /** @description With `details=true` and the scope `stock:read`: the sellable locations that have units. */
             locations?: components["schemas"]["VariantStock"][];
@@ -7085,6 +7281,11 @@ export interface components {
             variants?: components["schemas"]["VariantPatch"][] | null;
             /** @description Ids of variants to delete. Their stock is written off. At least one variant must remain. */
             remove_variants?: string[] | null;
+            /**
+             * @description Ids of images to delete, such as those that a deleted variant hides. They stay if the save
+             *     is refused.
+             */
+            remove_images?: string[] | null;
             /** @description Translated texts by the tag of their locale; `null` removes a locale's texts. The other locales stay, even in a `PUT`. */
             translations?: {
                 [key: string]: null | components["schemas"]["TranslationPatch"];
@@ -7344,7 +7545,7 @@ export interface components {
         };
         /**
          * @description Calendar of a quota, which allows each bucket key `burst` tokens in each period. It cannot be
-         *     changed or removed. A response has it only if the request had it too, or had `details=true`.
+         *     changed or removed.
          */
         Quota: {
             period: components["schemas"]["QuotaPeriod"];
@@ -7359,6 +7560,42 @@ export interface components {
          * @enum {string}
          */
         QuotaPeriod: "day" | "month";
+        /** @description What one bucket key has used of a quota. */
+        QuotaUsage: {
+            /** @description Key of the bucket. */
+            key: string;
+            /**
+             * Format: int64
+             * @description Number of tokens, less refunds. A reset sets it to 0.
+             */
+            used: number;
+        };
+        /** @description Page of a quota's usage in one period. */
+        QuotaUsagePage: {
+            /**
+             * Format: date-time
+             * @description Start of the period.
+             */
+            starts_at: string;
+            /**
+             * Format: date-time
+             * @description End of the period, which is the start of the next one.
+             */
+            ends_at: string;
+            /**
+             * @description False if bucket keys can be missing, or `used` can include the tokens of others. That is so
+             *     if the quota had more of them than `limiter.buckets`, or if the period ended before the
+             *     upgrade to 0.5.
+             */
+            exact: boolean;
+            /** @description The bucket keys that have used tokens, sorted by their bytes. */
+            items: components["schemas"]["QuotaUsage"][];
+            /**
+             * @description `cursor` for the next page; `null` on the last page. A page can be short or empty although
+             *     more follow.
+             */
+            next_cursor?: string | null;
+        };
         /** @description A price that rises at once, because a new sale replaces a running one. */
         RaisedPrice: {
             /** @description SKU of the variant. */
@@ -7762,7 +7999,7 @@ export interface components {
              */
             use_safety_stock?: boolean;
         };
-        ReservationPatchLines: components["schemas"]["Line"][];
+        ReservationPatchLines: components["schemas"]["OrderLine"][];
         /**
          * @description The state of a reservation.
          * @enum {string}
@@ -7801,7 +8038,7 @@ export interface components {
         /** @description Shipped units that came back. It has either a `location` or `"restock": false`. */
         ReturnInput: {
             /** @description The returned units. A bundle comes back with the components that it was sold with. */
-            lines: components["schemas"]["Line"][];
+            lines: components["schemas"]["OrderLine"][];
             /**
              * @description Code of the location that gets the units. It need not be sellable.
              * @example default
@@ -8711,7 +8948,7 @@ export interface components {
              */
             current: number;
         };
-        /** @description A listed row with its new translation. The row's other fields are ignored. */
+        /** @description A listed row with its new translation. */
         TranslationInput: {
             /** @description `type` of the row. */
             type: string;
@@ -8728,6 +8965,14 @@ export interface components {
             translation: string;
             /** @description `version` of the row. */
             version: string;
+            /** @description Ignored, so that you can send a listed row back. */
+            original?: string | null;
+            /** @description Ignored, like `original`. */
+            current?: string | null;
+            /** @description Ignored, like `original`. */
+            state?: string | null;
+            /** @description Ignored, like `original`. */
+            title?: string | null;
         };
         /** @description Page of texts to translate. */
         TranslationPage: {
@@ -8877,7 +9122,7 @@ export interface components {
             /** @description The units to take back. Omit the field for all that are shipped and not returned. */
             lines?: components["schemas"]["UnfulfillmentInputLines"];
         };
-        UnfulfillmentInputLines: components["schemas"]["Line"][];
+        UnfulfillmentInputLines: components["schemas"]["OrderLine"][];
         /**
          * @description Unique key. While a job is in scope, a second job with the same queue, kind and key is not
          *     enqueued.
@@ -9966,6 +10211,9 @@ export type Availability = components['schemas']['Availability'];
 export type BadLine = components['schemas']['BadLine'];
 export type BestSeller = components['schemas']['BestSeller'];
 export type BestSellersReport = components['schemas']['BestSellersReport'];
+export type BulkCheckInput = components['schemas']['BulkCheckInput'];
+export type BulkCheckResult = components['schemas']['BulkCheckResult'];
+export type BulkCheckResults = components['schemas']['BulkCheckResults'];
 export type BulkOperation = components['schemas']['BulkOperation'];
 export type BulkOperationType = components['schemas']['BulkOperationType'];
 export type BurnRate = components['schemas']['BurnRate'];
@@ -10016,6 +10264,8 @@ export type CurrentKey = components['schemas']['CurrentKey'];
 export type DailySales = components['schemas']['DailySales'];
 export type DeliveryAttempt = components['schemas']['DeliveryAttempt'];
 export type DeliveryAttemptList = components['schemas']['DeliveryAttemptList'];
+export type DeniedKey = components['schemas']['DeniedKey'];
+export type DeniedKeyList = components['schemas']['DeniedKeyList'];
 export type DependencyState = components['schemas']['DependencyState'];
 export type Difference = components['schemas']['Difference'];
 export type Drill = components['schemas']['Drill'];
@@ -10108,6 +10358,7 @@ export type LimitBucket = components['schemas']['LimitBucket'];
 export type LimitCallers = components['schemas']['LimitCallers'];
 export type LimitDecision = components['schemas']['LimitDecision'];
 export type LimitInput = components['schemas']['LimitInput'];
+export type LimitInputPlans = components['schemas']['LimitInputPlans'];
 export type LimitInputRoutes = components['schemas']['LimitInputRoutes'];
 export type LimitList = components['schemas']['LimitList'];
 export type LimitOverride = components['schemas']['LimitOverride'];
@@ -10148,6 +10399,7 @@ export type OidcSessionInput = components['schemas']['OidcSessionInput'];
 export type OidcStart = components['schemas']['OidcStart'];
 export type OidcStartInput = components['schemas']['OidcStartInput'];
 export type OpeningBalance = components['schemas']['OpeningBalance'];
+export type OrderLine = components['schemas']['OrderLine'];
 export type OverrideInput = components['schemas']['OverrideInput'];
 export type OverrideList = components['schemas']['OverrideList'];
 export type Overview = components['schemas']['Overview'];
@@ -10197,6 +10449,8 @@ export type QueueList = components['schemas']['QueueList'];
 export type QueueRate = components['schemas']['QueueRate'];
 export type Quota = components['schemas']['Quota'];
 export type QuotaPeriod = components['schemas']['QuotaPeriod'];
+export type QuotaUsage = components['schemas']['QuotaUsage'];
+export type QuotaUsagePage = components['schemas']['QuotaUsagePage'];
 export type RaisedPrice = components['schemas']['RaisedPrice'];
 export type Rate = components['schemas']['Rate'];
 export type RatedQueue = components['schemas']['RatedQueue'];
@@ -10883,7 +11137,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Action still running (`action-running`); Request already in progress (`idempotency-in-progress`) */
+            /** @description Action still running (`action-running`); Request already in progress (`idempotency-in-progress`); Undo must decide on the stock (`stock-choice-required`) */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -10910,7 +11164,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Validation failed (`validation`); Idempotency key reused (`idempotency-key-reused`) */
+            /** @description Validation failed (`validation`); Idempotency key reused (`idempotency-key-reused`); Request already applied (`already-applied`) */
             422: {
                 headers: {
                     [name: string]: unknown;
@@ -11252,6 +11506,15 @@ export interface operations {
             };
             /** @description Request timeout (`request-timeout`) */
             408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -11995,6 +12258,8 @@ export interface operations {
                 withdraw?: boolean;
                 /** @description CSV: whether to also apply quantities to existing SKUs. Requires the scope `stock:write` */
                 set_stock?: boolean;
+                /** @description Confirms that a future or past sale ends a running one, which raises the price at once. By default, the rows of such a product are rejected */
+                force?: boolean;
                 /** @description Inventory CSV: name of the location in the file that corresponds to `default` */
                 default_location?: string;
                 /** @description Whether to only report what would change, without writing. The last line then lists the `changes` */
@@ -12054,6 +12319,15 @@ export interface operations {
             };
             /** @description Request timeout (`request-timeout`) */
             408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Action was undone (`action-undone`) */
+            409: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -12367,8 +12641,6 @@ export interface operations {
             /** @description Updated category */
             200: {
                 headers: {
-                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
-                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -12378,8 +12650,6 @@ export interface operations {
             /** @description New category */
             201: {
                 headers: {
-                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
-                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -12562,6 +12832,15 @@ export interface operations {
             };
             /** @description Category not empty (`category-in-use`) */
             409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -13532,6 +13811,24 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            /** @description Action was undone (`action-undone`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description Rate limit exceeded (`quota-exceeded`) */
             429: {
                 headers: {
@@ -13641,6 +13938,15 @@ export interface operations {
             };
             /** @description Request timeout (`request-timeout`) */
             408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Action was undone (`action-undone`) */
+            409: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -14235,7 +14541,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Validation failed (`validation`); Idempotency key reused (`idempotency-key-reused`) */
+            /** @description Validation failed (`validation`); Idempotency key reused (`idempotency-key-reused`); Request already applied (`already-applied`) */
             422: {
                 headers: {
                     [name: string]: unknown;
@@ -14373,7 +14679,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Validation failed (`validation`); Idempotency key reused (`idempotency-key-reused`) */
+            /** @description Validation failed (`validation`); Idempotency key reused (`idempotency-key-reused`); Request already applied (`already-applied`) */
             422: {
                 headers: {
                     [name: string]: unknown;
@@ -15091,6 +15397,15 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description Rate limit exceeded (`quota-exceeded`) */
             429: {
                 headers: {
@@ -15341,6 +15656,15 @@ export interface operations {
             };
             /** @description Job is not a dead letter (`not-a-dead-letter`) */
             409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -16133,7 +16457,7 @@ export interface operations {
     revoke_key: {
         parameters: {
             query?: {
-                /** @description Whether to revoke the keys that this key has created */
+                /** @description Whether to revoke the keys that this key has created; required if any of them is valid */
                 descendants?: boolean;
             };
             header?: never;
@@ -16206,6 +16530,24 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            /** @description API key has created other keys (`key-has-descendants`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description Rate limit exceeded (`quota-exceeded`) */
             429: {
                 headers: {
@@ -16247,7 +16589,7 @@ export interface operations {
     list_limits: {
         parameters: {
             query?: {
-                /** @description Whether to add `quota` to a limit that has one */
+                /** @description Has no effect, because a limit always shows its `quota` */
                 details?: boolean;
             };
             header?: never;
@@ -16480,10 +16822,133 @@ export interface operations {
             };
         };
     };
+    check_limits_in_bulk: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["BulkCheckInput"];
+            };
+        };
+        responses: {
+            /** @description The results */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["BulkCheckResults"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     get_limit: {
         parameters: {
             query?: {
-                /** @description Whether to add `quota` to a limit that has one */
+                /** @description Has no effect, because a limit always shows its `quota` */
                 details?: boolean;
             };
             header?: never;
@@ -16613,8 +17078,6 @@ export interface operations {
                 headers: {
                     /** @description Current version of the limit */
                     ETag?: string;
-                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
-                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -16626,8 +17089,6 @@ export interface operations {
                 headers: {
                     /** @description Current version of the limit */
                     ETag?: string;
-                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
-                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -16847,6 +17308,15 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description Rate limit exceeded (`quota-exceeded`) */
             429: {
                 headers: {
@@ -16888,8 +17358,10 @@ export interface operations {
     get_bucket: {
         parameters: {
             query: {
-                /** @description Key of the bucket */
+                /** @description Key of the bucket. For a limit per `client` or `key`, one that no request can have gets 400. */
                 key: string;
+                /** @description Show a quota's bucket with the allowance of this plan */
+                plan?: string;
             };
             header?: never;
             path: {
@@ -16995,8 +17467,10 @@ export interface operations {
     refund_tokens: {
         parameters: {
             query: {
-                /** @description Key of the bucket */
+                /** @description Key of the bucket. For a limit per `client` or `key`, one that no request can have gets 400. */
                 key: string;
+                /** @description Show a quota's bucket with the allowance of this plan */
+                plan?: string;
             };
             header?: {
                 /**
@@ -17139,7 +17613,7 @@ export interface operations {
     reset_bucket: {
         parameters: {
             query: {
-                /** @description Key of the bucket */
+                /** @description Key of the bucket. For a limit per `client` or `key`, one that no request can have gets 400. */
                 key: string;
             };
             header?: never;
@@ -17158,6 +17632,119 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["LimitBucket"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    list_denied_keys: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description Name of the limit */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The bucket keys */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DeniedKeyList"];
                 };
             };
             /** @description Invalid request (`bad-request`) */
@@ -17246,7 +17833,7 @@ export interface operations {
     put_override: {
         parameters: {
             query: {
-                /** @description Key of the bucket */
+                /** @description Key of the bucket. For a limit per `client` or `key`, one that no request can have gets 400. */
                 key: string;
             };
             header?: never;
@@ -17391,7 +17978,7 @@ export interface operations {
     delete_override: {
         parameters: {
             query: {
-                /** @description Key of the bucket */
+                /** @description Key of the bucket. For a limit per `client` or `key`, one that no request can have gets 400. */
                 key: string;
             };
             header?: never;
@@ -17448,6 +18035,15 @@ export interface operations {
             };
             /** @description Request timeout (`request-timeout`) */
             408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -17730,6 +18326,117 @@ export interface operations {
             };
         };
     };
+    list_quota_usage: {
+        parameters: {
+            query?: {
+                /** @description Period of the quota; default `current` */
+                period?: "current" | "previous";
+                /** @description Maximum number of bucket keys; default 50 */
+                limit?: number;
+                /** @description `next_cursor` of the previous page */
+                cursor?: string;
+            };
+            header?: never;
+            path: {
+                /** @description Name of the quota */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Page of results */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["QuotaUsagePage"];
+                };
+            };
+            /** @description Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found (`not-found`) */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     list_locales: {
         parameters: {
             query?: never;
@@ -17967,8 +18674,6 @@ export interface operations {
                 headers: {
                     /** @description Its version, for `If-Match` */
                     ETag?: string;
-                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
-                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -17980,8 +18685,6 @@ export interface operations {
                 headers: {
                     /** @description Its version, for `If-Match` */
                     ETag?: string;
-                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
-                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -18337,8 +19040,6 @@ export interface operations {
             /** @description Updated location */
             200: {
                 headers: {
-                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
-                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -18348,8 +19049,6 @@ export interface operations {
             /** @description New location */
             201: {
                 headers: {
-                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
-                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -18544,6 +19243,15 @@ export interface operations {
             };
             /** @description Location not empty (`location-in-use`) */
             409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -18823,8 +19531,6 @@ export interface operations {
                 headers: {
                     /** @description Its version, for `If-Match` */
                     ETag?: string;
-                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
-                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -18836,8 +19542,6 @@ export interface operations {
                 headers: {
                     /** @description Its version, for `If-Match` */
                     ETag?: string;
-                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
-                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -19381,6 +20085,15 @@ export interface operations {
             };
             /** @description Request timeout (`request-timeout`) */
             408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -20577,6 +21290,15 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description Rate limit exceeded (`quota-exceeded`) */
             429: {
                 headers: {
@@ -20835,6 +21557,15 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description Rate limit exceeded (`quota-exceeded`) */
             429: {
                 headers: {
@@ -21067,7 +21798,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description SKU already in use (`sku-taken`); Slug already in use (`slug-taken`); Request already in progress (`idempotency-in-progress`); Option values already in use (`options-taken`); Conflict with a bundle (`bundle-conflict`); Stock differs from the expected units (`stock-changed`) */
+            /** @description SKU already in use (`sku-taken`); Slug already in use (`slug-taken`); Request already in progress (`idempotency-in-progress`); Option values already in use (`options-taken`); Conflict with a bundle (`bundle-conflict`); Stock differs from the expected units (`stock-changed`); Action was undone (`action-undone`) */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -21297,7 +22028,10 @@ export interface operations {
     };
     put_product: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description Confirms that a future or past sale ends a running one, which raises the price at once */
+                force?: boolean;
+            };
             header: {
                 /** @description `ETag` of the version to change, or `*` for any version */
                 "If-Match": string;
@@ -21324,8 +22058,6 @@ export interface operations {
                 headers: {
                     /** @description New version of the product */
                     ETag?: string;
-                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
-                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -21377,7 +22109,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description SKU already in use (`sku-taken`); Slug already in use (`slug-taken`); Option values already in use (`options-taken`); Too many variants (`too-many-variants`); Stored product is unreadable (`product-unreadable`); Stock differs from the expected units (`stock-changed`); Units are reserved (`stock-reserved`); Orders are not shipped (`stock-unshipped`); Conflict with a bundle (`bundle-conflict`) */
+            /** @description SKU already in use (`sku-taken`); Slug already in use (`slug-taken`); Option values already in use (`options-taken`); Too many variants (`too-many-variants`); Stored product is unreadable (`product-unreadable`); Stock differs from the expected units (`stock-changed`); Units are reserved (`stock-reserved`); Orders are not shipped (`stock-unshipped`); Conflict with a bundle (`bundle-conflict`); Action was undone (`action-undone`); Another sale is running (`sale-running`) */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -21554,6 +22286,15 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description If-Match header required (`precondition-required`) */
             428: {
                 headers: {
@@ -21603,7 +22344,10 @@ export interface operations {
     };
     update_product: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description Confirms that a future or past sale ends a running one, which raises the price at once */
+                force?: boolean;
+            };
             header: {
                 /** @description `ETag` of the version to change, or `*` for any version */
                 "If-Match": string;
@@ -21683,7 +22427,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description SKU already in use (`sku-taken`); Slug already in use (`slug-taken`); Option values already in use (`options-taken`); Too many variants (`too-many-variants`); Stored product is unreadable (`product-unreadable`); Stock differs from the expected units (`stock-changed`); Units are reserved (`stock-reserved`); Orders are not shipped (`stock-unshipped`); Conflict with a bundle (`bundle-conflict`) */
+            /** @description SKU already in use (`sku-taken`); Slug already in use (`slug-taken`); Option values already in use (`options-taken`); Too many variants (`too-many-variants`); Stored product is unreadable (`product-unreadable`); Stock differs from the expected units (`stock-changed`); Units are reserved (`stock-reserved`); Orders are not shipped (`stock-unshipped`); Conflict with a bundle (`bundle-conflict`); Action was undone (`action-undone`); Another sale is running (`sale-running`) */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -21977,7 +22721,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Too many images (`too-many-images`); Stored product is unreadable (`product-unreadable`) */
+            /** @description Too many images (`too-many-images`); Stored product is unreadable (`product-unreadable`); Action was undone (`action-undone`) */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -22232,6 +22976,15 @@ export interface operations {
             };
             /** @description Request timeout (`request-timeout`) */
             408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -22710,6 +23463,15 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description Rate limit exceeded (`quota-exceeded`) */
             429: {
                 headers: {
@@ -23170,8 +23932,6 @@ export interface operations {
             /** @description The new settings */
             200: {
                 headers: {
-                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
-                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -23972,7 +24732,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Validation failed (`validation`); Idempotency key reused (`idempotency-key-reused`); Quantity exceeds the reservation (`more-than-reserved`); Unknown location (`unknown-location`); Location not sellable (`unsellable-location`) */
+            /** @description Validation failed (`validation`); Idempotency key reused (`idempotency-key-reused`); Quantity exceeds the reservation (`more-than-reserved`); Unknown location (`unknown-location`); Location not sellable (`unsellable-location`); SKU fits several lines (`ambiguous-sku`) */
             422: {
                 headers: {
                     [name: string]: unknown;
@@ -24135,7 +24895,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Validation failed (`validation`); Quantity exceeds the reservation (`more-than-reserved`); Idempotency key reused (`idempotency-key-reused`) */
+            /** @description Validation failed (`validation`); Quantity exceeds the reservation (`more-than-reserved`); Idempotency key reused (`idempotency-key-reused`); Request already applied (`already-applied`) */
             422: {
                 headers: {
                     [name: string]: unknown;
@@ -24458,7 +25218,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Validation failed (`validation`); Quantity exceeds the reservation (`more-than-reserved`); Idempotency key reused (`idempotency-key-reused`); Unknown location (`unknown-location`); Location not sellable (`unsellable-location`) */
+            /** @description Validation failed (`validation`); Quantity exceeds the reservation (`more-than-reserved`); Idempotency key reused (`idempotency-key-reused`); Unknown location (`unknown-location`); Location not sellable (`unsellable-location`); SKU fits several lines (`ambiguous-sku`); Request already applied (`already-applied`) */
             422: {
                 headers: {
                     [name: string]: unknown;
@@ -24888,7 +25648,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Validation failed (`validation`); Quantity exceeds the shipped units (`more-than-shipped`); Idempotency key reused (`idempotency-key-reused`); Unknown location (`unknown-location`) */
+            /** @description Validation failed (`validation`); Quantity exceeds the shipped units (`more-than-shipped`); Idempotency key reused (`idempotency-key-reused`); Unknown location (`unknown-location`); SKU fits several lines (`ambiguous-sku`); Request already applied (`already-applied`) */
             422: {
                 headers: {
                     [name: string]: unknown;
@@ -25048,7 +25808,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Validation failed (`validation`); Quantity exceeds the shipped units (`more-than-shipped`); Idempotency key reused (`idempotency-key-reused`); Unknown location (`unknown-location`); Location not sellable (`unsellable-location`) */
+            /** @description Validation failed (`validation`); Quantity exceeds the shipped units (`more-than-shipped`); Idempotency key reused (`idempotency-key-reused`); Unknown location (`unknown-location`); Location not sellable (`unsellable-location`); SKU fits several lines (`ambiguous-sku`); Request already applied (`already-applied`) */
             422: {
                 headers: {
                     [name: string]: unknown;
@@ -25397,6 +26157,15 @@ export interface operations {
             };
             /** @description Schedule cannot be changed (`schedule-conflict`) */
             409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -25764,6 +26533,15 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description Rate limit exceeded (`quota-exceeded`) */
             429: {
                 headers: {
@@ -25932,8 +26710,6 @@ export interface operations {
                 headers: {
                     /** @description Their version, for `If-Match` */
                     ETag?: string;
-                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
-                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -26243,6 +27019,15 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description Rate limit exceeded (`quota-exceeded`) */
             429: {
                 headers: {
@@ -26335,6 +27120,15 @@ export interface operations {
             };
             /** @description Request timeout (`request-timeout`) */
             408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -26742,6 +27536,15 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description Rate limit exceeded (`quota-exceeded`) */
             429: {
                 headers: {
@@ -26888,8 +27691,6 @@ export interface operations {
             /** @description The shop */
             200: {
                 headers: {
-                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
-                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -27468,8 +28269,6 @@ export interface operations {
             /** @description The new settings */
             200: {
                 headers: {
-                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
-                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -27959,7 +28758,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Validation failed (`validation`); Idempotency key reused (`idempotency-key-reused`); Unknown SKU (`unknown-sku`); Unknown location (`unknown-location`) */
+            /** @description Validation failed (`validation`); Idempotency key reused (`idempotency-key-reused`); Unknown SKU (`unknown-sku`); Unknown location (`unknown-location`); Request already applied (`already-applied`) */
             422: {
                 headers: {
                     [name: string]: unknown;
@@ -28231,7 +29030,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Validation failed (`validation`); Idempotency key reused (`idempotency-key-reused`); Unknown SKU (`unknown-sku`); Unknown location (`unknown-location`) */
+            /** @description Validation failed (`validation`); Idempotency key reused (`idempotency-key-reused`); Unknown SKU (`unknown-sku`); Unknown location (`unknown-location`); Request already applied (`already-applied`) */
             422: {
                 headers: {
                     [name: string]: unknown;
@@ -28688,6 +29487,15 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            /** @description Action was undone (`action-undone`) */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description Payload too large (`payload-too-large`) */
             413: {
                 headers: {
@@ -28995,6 +29803,8 @@ export interface operations {
             query?: {
                 /** @description Whether the response includes the variant's `markets` */
                 details?: boolean;
+                /** @description Confirms that a future or past sale ends a running one, which raises the price at once */
+                force?: boolean;
             };
             header: {
                 /** @description `ETag` of the version to change, or `*` for any version */
@@ -29017,8 +29827,6 @@ export interface operations {
                 headers: {
                     /** @description New version of the variant */
                     ETag?: string;
-                    /** @description Unknown fields that were ignored because the body is a response that was sent back, as in `/badge, /variants/*\/badge`. Their names are percent-encoded. A list that would exceed 1,000 bytes ends with `...` */
-                    "Ignored-Fields"?: string;
                     [name: string]: unknown;
                 };
                 content: {
@@ -29070,7 +29878,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description SKU already in use (`sku-taken`); Slug already in use (`slug-taken`); Option values already in use (`options-taken`); Too many variants (`too-many-variants`); Stored product is unreadable (`product-unreadable`); Stock differs from the expected units (`stock-changed`); Units are reserved (`stock-reserved`); Orders are not shipped (`stock-unshipped`); Conflict with a bundle (`bundle-conflict`) */
+            /** @description SKU already in use (`sku-taken`); Slug already in use (`slug-taken`); Option values already in use (`options-taken`); Too many variants (`too-many-variants`); Stored product is unreadable (`product-unreadable`); Stock differs from the expected units (`stock-changed`); Units are reserved (`stock-reserved`); Orders are not shipped (`stock-unshipped`); Conflict with a bundle (`bundle-conflict`); Action was undone (`action-undone`); Another sale is running (`sale-running`) */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -29308,6 +30116,8 @@ export interface operations {
             query?: {
                 /** @description Whether the response includes the variant's `markets` */
                 details?: boolean;
+                /** @description Confirms that a future or past sale ends a running one, which raises the price at once */
+                force?: boolean;
             };
             header: {
                 /** @description `ETag` of the version to change, or `*` for any version */
@@ -29383,7 +30193,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description SKU already in use (`sku-taken`); Slug already in use (`slug-taken`); Option values already in use (`options-taken`); Too many variants (`too-many-variants`); Stored product is unreadable (`product-unreadable`); Stock differs from the expected units (`stock-changed`); Units are reserved (`stock-reserved`); Orders are not shipped (`stock-unshipped`); Conflict with a bundle (`bundle-conflict`) */
+            /** @description SKU already in use (`sku-taken`); Slug already in use (`slug-taken`); Option values already in use (`options-taken`); Too many variants (`too-many-variants`); Stored product is unreadable (`product-unreadable`); Stock differs from the expected units (`stock-changed`); Units are reserved (`stock-reserved`); Orders are not shipped (`stock-unshipped`); Conflict with a bundle (`bundle-conflict`); Action was undone (`action-undone`); Another sale is running (`sale-running`) */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -30015,6 +30825,15 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description Rate limit exceeded (`quota-exceeded`) */
             429: {
                 headers: {
@@ -30479,6 +31298,15 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description Rate limit exceeded (`quota-exceeded`) */
             429: {
                 headers: {
@@ -30733,6 +31561,15 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            /** @description Validation failed (`validation`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             /** @description Rate limit exceeded (`quota-exceeded`) */
             429: {
                 headers: {
@@ -30842,6 +31679,15 @@ export interface operations {
             };
             /** @description Webhook does not allow this (`webhook-conflict`) */
             409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
+            422: {
                 headers: {
                     [name: string]: unknown;
                 };
@@ -31045,6 +31891,15 @@ export interface operations {
             };
             /** @description Request timeout (`request-timeout`) */
             408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Action was undone (`action-undone`) */
+            409: {
                 headers: {
                     [name: string]: unknown;
                 };
