@@ -7,6 +7,7 @@ pub(crate) mod incident;
 pub(crate) mod instructions;
 pub(crate) mod jobs;
 pub(crate) mod limiter;
+pub(crate) mod middleware;
 pub(crate) mod peers;
 pub(crate) mod shop;
 pub(crate) mod soak;

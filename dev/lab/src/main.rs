@@ -50,6 +50,8 @@ enum Benchmark {
     /// Run a server process for the benchmark `limiter`.
     #[command(hide = true)]
     LimiterWorker(benchmarks::limiter::worker::Options),
+    /// Compare the clients' middleware for rate limits with the usual libraries on Redis.
+    Middleware(benchmarks::middleware::Options),
     /// Compare Stanchion with Vendure, PocketBase, River, graphile-worker, gubernator and
     /// Meilisearch.
     Peers(benchmarks::peers::Options),
@@ -77,6 +79,7 @@ async fn main() -> anyhow::Result<()> {
         Benchmark::Jobs(options) => benchmarks::jobs::run(&options).await,
         Benchmark::Limiter(options) => benchmarks::limiter::run(&options).await,
         Benchmark::LimiterWorker(options) => benchmarks::limiter::worker::serve(&options).await,
+        Benchmark::Middleware(options) => benchmarks::middleware::run(&options).await,
         Benchmark::Peers(options) => benchmarks::peers::run(&options).await,
         Benchmark::Cache(options) => benchmarks::cache::run(&options).await,
         Benchmark::Incident(options) => benchmarks::incident::run(&options).await,

@@ -125,7 +125,9 @@ impl Binary {
         let listen = format!("127.0.0.1:{port}");
         let arguments = [&["serve", "--listen", &listen], more].concat();
         let command = self.command(database, &arguments);
-        let command = command.envs(variables.iter().copied());
+        let command = command
+            .env("STANCHION_SERVER__METRICS_LISTEN", "127.0.0.1:0")
+            .envs(variables.iter().copied());
         let process = stanchion_testkit::Server::start(command).await;
         wait_until_up(&listen, "/readyz").await?;
         // A server is ready before it has its search index, whose build would disturb every
@@ -177,11 +179,8 @@ impl Server {
     }
 
     /// Values of metrics by their names with labels; 0 for a metric that does not exist yet.
-    pub(crate) async fn metrics<const N: usize>(
-        &self,
-        names: [&str; N],
-    ) -> anyhow::Result<[f64; N]> {
-        let text = get_body(self.address(), "/metrics").await?;
+    pub(crate) async fn metrics<const N: usize>(&self, names: [&str; N]) -> [f64; N] {
+        let text = self.scrape().await;
         let value = |name: &str| {
             let mut lines = text.lines();
             let value = lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
@@ -189,7 +188,7 @@ impl Server {
                 .and_then(|value| value.parse().ok())
                 .unwrap_or_default()
         };
-        Ok(names.map(value))
+        names.map(value)
     }
 
     /// Sends JSON with an API key, like [`Server::send`].

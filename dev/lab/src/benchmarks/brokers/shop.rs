@@ -79,7 +79,7 @@ impl<'a> Shop<'a> {
     pub(super) async fn reach(&self, metric: &str, least: f64) -> Result<f64> {
         let start = self.bench.clock.monotonic();
         while self.bench.clock.monotonic() < start + DEADLINE {
-            match self.server.metrics([metric]).await? {
+            match self.server.metrics([metric]).await {
                 [value] if value >= least => return Ok(value),
                 _ => sleep(POLL).await,
             }
@@ -90,7 +90,7 @@ impl<'a> Shop<'a> {
     /// Enables a switch, and returns the rate of a counter from its first increase until it reaches
     /// `total`.
     pub(super) async fn drain(&self, switch: &str, counter: &str, total: u64) -> Result<f64> {
-        let [before] = self.server.metrics([counter]).await?;
+        let [before] = self.server.metrics([counter]).await;
         self.set_switch(switch, true).await?;
         let first = self.reach(counter, before + 1.0).await?;
         let start = self.bench.clock.monotonic();

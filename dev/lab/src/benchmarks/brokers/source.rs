@@ -114,7 +114,7 @@ impl Source<'_> {
         let bench = self.shop.bench;
         let kill_at = number(self.published + messages / 5);
         self.fill(messages).await?;
-        let [mut known] = self.shop.server.metrics([DUPLICATE]).await?;
+        let [mut known] = self.shop.server.metrics([DUPLICATE]).await;
         self.shop.set_switch(SWITCH, true).await?;
         let mut enqueued = self.shop.reach(ENQUEUED, kill_at).await?;
         let total = number(self.published);
@@ -126,7 +126,7 @@ impl Source<'_> {
                 self.broker.sigkill().await;
                 self.broker.start_again().await;
                 start = bench.clock.monotonic();
-                [enqueued] = self.shop.server.metrics([ENQUEUED]).await?;
+                [enqueued] = self.shop.server.metrics([ENQUEUED]).await;
             }
             Crash::Server => {
                 self.shop.crash().await?;
@@ -137,7 +137,7 @@ impl Source<'_> {
         self.shop.reach(ENQUEUED, total.min(enqueued + 1.0)).await?;
         let seconds = bench.seconds_since(start);
         self.settle(killed_at).await?;
-        let [duplicates] = self.shop.server.metrics([DUPLICATE]).await?;
+        let [duplicates] = self.shop.server.metrics([DUPLICATE]).await;
         Ok((seconds, duplicates - known))
     }
 

@@ -44,7 +44,7 @@ pub(super) async fn measure(
     let usual = (0..2 * shop.bench.seconds).map(|_| wrk::run_now(&plan));
     let usual = mean_rate(&usual.collect::<Result<Vec<_>, _>>()?);
 
-    let [before] = shop.server().metrics([EXPIRED]).await?;
+    let [before] = shop.server().metrics([EXPIRED]).await;
     sql(shop, &backdate).await?;
     let clock = Clock::system();
     let began = clock.monotonic();
@@ -53,7 +53,7 @@ pub(super) async fn measure(
     let mut seconds = 0.0;
     while expired < holds && seconds < MAX_SECONDS {
         loads.push(wrk::run_now(&plan)?);
-        let [total] = shop.server().metrics([EXPIRED]).await?;
+        let [total] = shop.server().metrics([EXPIRED]).await;
         expired = total - before;
         seconds = clock.monotonic().saturating_sub(began).as_secs_f64();
     }
