@@ -107,6 +107,13 @@ enum Obtained {
     Unleased,
 }
 
+/// What a server does after it has given leases back.
+#[derive(Clone, Copy)]
+enum Then {
+    Continue,
+    Stop,
+}
+
 impl Leased {
     /// Wraps a store that grants leases. They expire by the boot time of `clock`, which keeps
     /// running while the machine is suspended.
@@ -149,11 +156,12 @@ impl Leased {
     /// # Errors
     /// The first error of the store. Leases that were not returned expire.
     pub async fn give_back_all(&self) -> Result<(), LimiterError> {
-        self.give_back(self.0.keys.all()).await
+        self.give_back(self.0.keys.all(), Then::Stop).await
     }
 
     /// Gives back the leases that will expire soon, whose unspent tokens would otherwise be lost.
-    /// Call it about four times per lease lifetime.
+    /// A key that is still in use gets a small lease instead, if its limit can spare one. Call it
+    /// about four times per lease lifetime.
     ///
     /// # Errors
     /// As for [`Leased::give_back_all`].
@@ -164,10 +172,10 @@ impl Leased {
             let ends_us = key.manage(|manager, _| manager.ends_us());
             ends_us.is_some_and(|ends_us| ends_us <= soon_us)
         });
-        self.give_back(keys).await
+        self.give_back(keys, Then::Continue).await
     }
 
-    async fn give_back(&self, keys: Vec<Arc<LeasedKey>>) -> Result<(), LimiterError> {
+    async fn give_back(&self, keys: Vec<Arc<LeasedKey>>, then: Then) -> Result<(), LimiterError> {
         let mut outcome = Ok(());
         for some in keys.chunks(self.0.parallel) {
             let mut calls = JoinSet::new();
@@ -176,7 +184,10 @@ impl Leased {
                 let key = Arc::clone(key);
                 calls.spawn(async move {
                     let _turn = wait(key.turn.lock()).await?;
-                    inner.withdraw(&key).await
+                    match then {
+                        Then::Continue => inner.replace(&key).await,
+                        Then::Stop => inner.withdraw(&key).await,
+                    }
                 });
             }
             for done in calls.join_all().await {

@@ -11,9 +11,10 @@ pub const MAX_CHUNK: u64 = (1 << 48) - 1;
 /// Smallest burst for each server of a limit that is leased. One lease has at most a quarter of a
 /// server's part, and a lease of fewer than [`LEAST_CHUNK`] tokens would save too few calls.
 const LEAST_BURST: u64 = 4 * LEAST_CHUNK;
-/// Size of the largest lease from which a limit can spare the unspent tokens of the smallest.
+/// A limit that allows leases of this size is *ample*. No server will miss the few tokens that a
+/// lease for a quiet key holds back.
 const AMPLE_CHUNK: u64 = 10 * LEAST_CHUNK;
-/// Recent spending from which such a limit is leased. A lease takes two calls, to get it and to
+/// Recent spending from which an ample limit is leased. A lease takes two calls, to get it and to
 /// return it, so it only pays off from the third check.
 const LEAST_RECENT_TOKENS: u64 = 3;
 
@@ -63,10 +64,14 @@ impl Terms {
     pub fn lease_size(&self, limit: &Limit, demand: &Demand, now_us: u64) -> Option<u64> {
         let spent = demand.within(self.horizon, now_us);
         let in_a_life = within(spent, self.horizon, self.lifetime);
-        let largest = self.largest(limit);
-        let is_affordable =
-            largest >= AMPLE_CHUNK && demand.recent(self.horizon, now_us) >= LEAST_RECENT_TOKENS;
-        (in_a_life >= LEAST_CHUNK || is_affordable).then(|| spent.max(LEAST_CHUNK).min(largest))
+        let is_worthwhile = in_a_life >= LEAST_CHUNK
+            || self.leases_quiet_key(limit, demand.recent(self.horizon, now_us));
+        is_worthwhile.then(|| spent.max(LEAST_CHUNK).min(self.largest(limit)))
+    }
+
+    /// Whether a key that has recently `spent` these tokens gets a lease that it will not use up.
+    pub(super) fn leases_quiet_key(&self, limit: &Limit, spent: u64) -> bool {
+        self.largest(limit) >= AMPLE_CHUNK && spent >= LEAST_RECENT_TOKENS
     }
 }
 

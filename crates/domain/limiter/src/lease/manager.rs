@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use super::{Demand, LeasedTokens, Terms, holder_end_us};
+use super::{Demand, LEAST_CHUNK, LeasedTokens, Terms, holder_end_us};
 use crate::backend::{Epoch, LeaseId, MAX_SETTLED, Settled};
 use crate::bucket::Shape;
 use crate::{Decision, Limit};
@@ -178,6 +178,25 @@ impl LeaseManager {
         Some(self.order(terms, limit, size, now_us, id))
     }
 
+    /// Ends all leases, and returns a request that settles them and asks for the smallest one.
+    /// Returns `None` and ends nothing unless a quiet key has made enough use of its current lease.
+    pub fn order_replacement(
+        &mut self,
+        leased: &LeasedTokens,
+        terms: &Terms,
+        limit: &Limit,
+        now_us: u64,
+        id: LeaseId,
+    ) -> Option<Order> {
+        self.remove_expired(leased, terms, now_us);
+        let spent = self.current.as_ref()?.tokens.saturating_sub(leased.left());
+        if self.refusal.is_some() || !terms.leases_quiet_key(limit, spent) {
+            return None;
+        }
+        self.finish_all(leased, terms, now_us);
+        Some(self.order(terms, limit, LEAST_CHUNK, now_us, id))
+    }
+
     /// The pending request, if its lease would still have half of its lifetime.
     fn repeatable(&mut self, terms: &Terms, limit: &Limit, now_us: u64) -> Option<Unanswered> {
         let half_us = super::micros(terms.lifetime / 2);
@@ -288,11 +307,7 @@ impl LeaseManager {
     /// Ends all leases, and returns them for settlement.
     pub fn withdraw(&mut self, leased: &LeasedTokens, terms: &Terms, now_us: u64) -> Vec<Settled> {
         self.remove_expired(leased, terms, now_us);
-        self.finish(leased, terms, now_us);
-        if let Some(next) = self.next.take() {
-            let unspent = next.tokens;
-            self.finished.push(finished(next, unspent));
-        }
+        self.finish_all(leased, terms, now_us);
         self.settlements()
     }
 
@@ -419,6 +434,14 @@ impl LeaseManager {
         if let Some(held) = self.current.take() {
             let unspent = leased.empty();
             self.finished.push(finished(held, unspent));
+        }
+    }
+
+    fn finish_all(&mut self, leased: &LeasedTokens, terms: &Terms, now_us: u64) {
+        self.finish(leased, terms, now_us);
+        if let Some(next) = self.next.take() {
+            let unspent = next.tokens;
+            self.finished.push(finished(next, unspent));
         }
     }
 

@@ -127,6 +127,20 @@ impl Inner {
         Ok(())
     }
 
+    /// Like [`Inner::withdraw`], but a key that is still in use gets a new lease in the same call,
+    /// so that its next check need not wait for the store.
+    pub(super) async fn replace(&self, key: &LeasedKey) -> Result<(), LimiterError> {
+        let now_us = self.now_us();
+        let id = LeaseId(self.ids.next());
+        let order = key.manage(|manager, leased| {
+            manager.order_replacement(leased, &self.terms, &key.limit, now_us, id)
+        });
+        match order {
+            Some(order) => self.request(key, order, 0).await,
+            None => self.withdraw(key).await,
+        }
+    }
+
     /// Returns all leases of a key. The caller holds the key's `turn`.
     pub(super) async fn withdraw(&self, key: &LeasedKey) -> Result<(), LimiterError> {
         let now_us = self.now_us();

@@ -135,6 +135,32 @@ async fn a_quiet_key_gets_a_lease_only_if_the_limit_can_spare_it() {
 }
 
 #[tokio::test]
+async fn a_quiet_key_needs_no_store_call_of_its_own_until_it_goes_idle() {
+    let world = World::new();
+    let limit = slow(2000);
+    let server = world.server(1);
+    for _ in 0..4 {
+        assert!(check(&server, &limit, "k", 1).await.allowed);
+    }
+    let one = Check::new(&limit, "k", 1).unwrap();
+    // This lasts almost two lifetimes, in which the bucket gets no new token.
+    for _ in 0..18 {
+        world.hand.advance(Duration::from_millis(500));
+        server.give_back_ending().await.unwrap();
+        assert!(server.check_now(&one).unwrap().unwrap().allowed);
+    }
+    let granted = world.store.granted();
+    for _ in 0..12 {
+        world.hand.advance(Duration::from_millis(500));
+        server.give_back_ending().await.unwrap();
+    }
+    assert!(world.store.granted() <= granted + 1);
+    assert!(server.check_now(&one).is_none());
+    // One token has been refilled by now.
+    assert_eq!(world.store.left(&limit, "k").await, 2000 - 22 + 1);
+}
+
+#[tokio::test]
 async fn an_exhausted_key_causes_few_calls() {
     let world = World::new();
     let limit = slow(1000);
