@@ -2,7 +2,7 @@
 # Builds one package, installs it into an empty directory, and tests that installation against the new server at $BASE, with the API key
 # $KEY. `cargo xtask test --all -p stanchion -- tools::clients` provides the server and the tools.
 #
-#   run.sh typescript|python
+#   run.sh typescript|python|python_worker
 #   run.sh web|workers [ARGUMENTS OF PYTEST]
 #
 # The last two test both packages inside the applications in `apps`. `web` also needs the server's program at $STANCHION_BINARY, and
@@ -54,18 +54,27 @@ test_typescript() {
     python "$tests/samples.py" run ts
 }
 
-test_python() {
+install_python() {
     build_python
     pip install --quiet --disable-pip-version-check --no-compile --no-warn-conflicts --target site stanchion_client-*.whl
     export PYTHONPATH=$work/site
+    cp "$tests"/python/{worker,job_kinds,event_types}.py .
+}
+
+test_python() {
+    install_python
     # Without the libraries of the tests.
     python -S -c 'import stanchion.asgi, stanchion.webhooks, stanchion.worker'
-    cp "$tests"/python/{worker,job_kinds,event_types}.py .
     python "$tests/samples.py" extract python
     mypy --strict --package stanchion --module event_types
     mypy --strict --allow-untyped-defs --allow-untyped-calls --allow-incomplete-defs worker.py job_kinds.py sample_*.py
-    WORKER="python worker.py" "${pytest[@]}" "$tests/python" "$tests/test_worker.py"
+    "${pytest[@]}" "$tests/python"
     python "$tests/samples.py" run python
+}
+
+test_python_worker() {
+    install_python
+    WORKER="python worker.py" "${pytest[@]}" "$tests/test_worker.py"
 }
 
 # The tests run in a copy of `apps`, where Python and Node.js see only our packages and those that the applications list.

@@ -643,13 +643,50 @@ def test_threads_share_requests_and_a_stuck_limit_delays_only_its_own_checks(dir
     client = Stanchion(BASE, api_key=KEY, timeout=240, http=lambda: httpx.Client(event_hooks={"request": [hold]}))
     with client, ThreadPoolExecutor(12) as threads:
         try:
-            checks = [threads.submit(client.check_limit, {"limit": slow, "key": "ann"}) for _ in range(12)]
+            checks = []
+            for _ in range(12):
+                checks.append(threads.submit(client.check_limit, {"limit": slow, "key": "ann"}))
+                # Otherwise the first checks could share a request.
+                eventually(lambda: len(sizes) == min(len(checks), 2))
             eventually(lambda: [len(group.waiting) for group in list(client._pools.get().batcher._groups.values())] == [10])
             assert client.check_limit({"limit": fast, "key": "ann"})["allowed"]
         finally:
             may_go.set()
         assert [check.result()["allowed"] for check in checks].count(True) == 10
     assert sizes == [1, 1, 10]
+
+
+def test_a_smaller_batch_waits_for_the_request_before_it(direct):
+    limit, sizes = unique(), []
+    direct.put_limit(limit, {"rate": {"tokens": 1, "period_seconds": 3600}, "burst": 9})
+
+    async def main():
+        is_held, may_go = asyncio.Event(), asyncio.Event()
+
+        async def hold(request):
+            sizes.append(len(json.loads(request.content)["items"]))
+            is_held.set()
+            await may_go.wait()
+
+        async with AsyncStanchion(
+            BASE, api_key=KEY, timeout=120, http=lambda: httpx.AsyncClient(event_hooks={"request": [hold]})
+        ) as client:
+
+            def check():
+                return asyncio.create_task(client.check_limit({"limit": limit, "key": "ann"}))
+
+            checks = [check() for _ in range(3)]
+            await asyncio.wait_for(is_held.wait(), 120)
+            for _ in range(4):
+                checks.append(check())
+                # The call joins its group in one turn of the event loop, and a request takes it in the next.
+                for _turn in range(2):
+                    await asyncio.sleep(0)
+            may_go.set()
+            await asyncio.gather(*checks)
+
+    asyncio.run(main())
+    assert sizes == [3, 3, 1]
 
 
 def test_a_check_that_was_given_up_is_not_sent(direct):

@@ -1,7 +1,8 @@
 """Sends concurrent calls in one request.
 
 A request costs far more than an item in it. So only two requests of a group are on their way at a time, and the calls that arrive meanwhile
-leave together in the next one. A call never waits for company: if a request is free, it leaves at once.
+leave together in the next one. No timer waits for company. A call leaves at once if no request is on its way, and beside one as soon as
+as many calls have gathered as that one had.
 
 `Group` makes the decisions without I/O. Waiting calls need no timers, because each request ends within the timeout and then takes the next.
 """

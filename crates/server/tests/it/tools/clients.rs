@@ -45,6 +45,12 @@ async fn the_python_package_passes_its_scenarios() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Node.js and Python"]
+async fn the_python_worker_passes_its_scenarios() {
+    assert_passes_its_scenarios("python_worker", &[]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Node.js and Python"]
 async fn slow_the_packages_work_inside_web_applications() {
     let variables = [("STANCHION_BINARY", binary_path())];
     assert_passes_its_scenarios("web", &variables).await;
