@@ -2,7 +2,7 @@
 # Builds one package, installs it into an empty directory, and tests that installation against the new server at $BASE, with the API key
 # $KEY. `cargo xtask test --all -p stanchion -- tools::clients` provides the server and the tools.
 #
-#   run.sh typescript|python|python_worker
+#   run.sh typescript|python|python_client|python_worker
 #   run.sh web|workers [ARGUMENTS OF PYTEST]
 #
 # The last two test both packages inside the applications in `apps`. `web` also needs the server's program at $STANCHION_BINARY, and
@@ -68,8 +68,12 @@ test_python() {
     python "$tests/samples.py" extract python
     mypy --strict --package stanchion --module event_types
     mypy --strict --allow-untyped-defs --allow-untyped-calls --allow-incomplete-defs worker.py job_kinds.py sample_*.py
-    "${pytest[@]}" "$tests/python"
     python "$tests/samples.py" run python
+}
+
+test_python_client() {
+    install_python
+    "${pytest[@]}" "$tests/python"
 }
 
 test_python_worker() {

@@ -45,6 +45,12 @@ async fn the_python_package_passes_its_scenarios() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Node.js and Python"]
+async fn the_python_client_passes_its_scenarios() {
+    assert_passes_its_scenarios("python_client", &[]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Node.js and Python"]
 async fn the_python_worker_passes_its_scenarios() {
     assert_passes_its_scenarios("python_worker", &[]).await;
 }
