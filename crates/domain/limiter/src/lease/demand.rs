@@ -65,13 +65,26 @@ impl Terms {
         let spent = demand.within(self.horizon, now_us);
         let in_a_life = within(spent, self.horizon, self.lifetime);
         let is_worthwhile = in_a_life >= LEAST_CHUNK
+            || self.can_abandon(limit, LEAST_CHUNK)
             || self.leases_quiet_key(limit, demand.recent(self.horizon, now_us));
         is_worthwhile.then(|| spent.max(LEAST_CHUNK).min(self.largest(limit)))
     }
 
     /// Whether a key that has recently `spent` these tokens gets a lease that it will not use up.
     pub(super) fn leases_quiet_key(&self, limit: &Limit, spent: u64) -> bool {
-        self.largest(limit) >= AMPLE_CHUNK && spent >= LEAST_RECENT_TOKENS
+        self.is_ample(limit) && spent >= LEAST_RECENT_TOKENS
+    }
+
+    /// Whether a lease of `tokens` can expire without being returned, because the limit replaces
+    /// them within one [`Terms::pause`]. Such a lease takes one call, as a check does.
+    pub(crate) fn can_abandon(&self, limit: &Limit, tokens: u64) -> bool {
+        tokens <= LEAST_CHUNK
+            && self.is_ample(limit)
+            && limit.shape().time_for(LEAST_CHUNK, 0) <= self.pause
+    }
+
+    fn is_ample(&self, limit: &Limit) -> bool {
+        self.largest(limit) >= AMPLE_CHUNK
     }
 }
 

@@ -197,6 +197,12 @@ impl LeaseManager {
         Some(self.order(terms, limit, LEAST_CHUNK, now_us, id))
     }
 
+    /// Whether returning the leases would not be worth a call.
+    #[must_use]
+    pub fn can_abandon(&self, terms: &Terms, limit: &Limit) -> bool {
+        self.finished.is_empty() && terms.can_abandon(limit, self.held())
+    }
+
     /// The pending request, if its lease would still have half of its lifetime.
     fn repeatable(&mut self, terms: &Terms, limit: &Limit, now_us: u64) -> Option<Unanswered> {
         let half_us = super::micros(terms.lifetime / 2);

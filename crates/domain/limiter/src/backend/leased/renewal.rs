@@ -128,7 +128,7 @@ impl Inner {
     }
 
     /// Like [`Inner::withdraw`], but a key that is still in use gets a new lease in the same call,
-    /// so that its next check need not wait for the store.
+    /// so that its next check need not wait for the store. A negligible lease is left to expire.
     pub(super) async fn replace(&self, key: &LeasedKey) -> Result<(), LimiterError> {
         let now_us = self.now_us();
         let id = LeaseId(self.ids.next());
@@ -137,6 +137,7 @@ impl Inner {
         });
         match order {
             Some(order) => self.request(key, order, 0).await,
+            None if key.manage(|manager, _| manager.can_abandon(&self.terms, &key.limit)) => Ok(()),
             None => self.withdraw(key).await,
         }
     }

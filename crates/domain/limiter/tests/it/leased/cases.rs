@@ -160,6 +160,61 @@ async fn a_quiet_key_needs_no_store_call_of_its_own_until_it_goes_idle() {
     assert_eq!(world.store.left(&limit, "k").await, 2000 - 22 + 1);
 }
 
+/// Creates a server whose quiet key has spent 22 tokens, and is due for a replacement of its lease.
+async fn with_ending_lease() -> (World, Limit, Leased) {
+    let world = World::new();
+    let limit = slow(2000);
+    let server = world.server(1);
+    for _ in 0..22 {
+        assert!(check(&server, &limit, "k", 1).await.allowed);
+    }
+    world.hand.advance(Duration::from_secs(3));
+    (world, limit, server)
+}
+
+#[tokio::test]
+async fn a_replacement_whose_response_is_lost_loses_no_tokens() {
+    let (world, limit, server) = with_ending_lease().await;
+    world.store.lose(1);
+    assert!(server.give_back_ending().await.is_err());
+    assert!(check(&server, &limit, "k", 1).await.allowed);
+    server.give_back_all().await.unwrap();
+    assert_eq!(world.store.left(&limit, "k").await, 2000 - 23);
+}
+
+#[tokio::test]
+async fn a_refused_replacement_still_returns_the_unspent_tokens() {
+    let (world, limit, server) = with_ending_lease().await;
+    let rest = world.store.left(&limit, "k").await;
+    assert!(check(&*world.store, &limit, "k", rest).await.allowed);
+    let granted = world.store.granted();
+    server.give_back_ending().await.unwrap();
+    assert_eq!(world.store.granted(), granted);
+    let mut admitted = 0;
+    while check(&server, &limit, "k", 1).await.allowed {
+        admitted += 1;
+    }
+    assert_eq!(22 + rest + admitted, 2000);
+}
+
+#[tokio::test]
+async fn a_fast_limit_is_leased_from_the_first_check_with_a_single_call() {
+    for (rate, burst, calls) in [(1000, 2000, 1), (999, 2000, 2), (1000, 1999, 2)] {
+        let world = World::new();
+        let limit = Limit::new("fast", Rate::new(rate, Duration::from_secs(1)), burst).unwrap();
+        let server = world.server(1);
+        for _ in 0..2 {
+            assert!(check(&server, &limit, "k", 1).await.allowed);
+        }
+        for _ in 0..12 {
+            world.hand.advance(Duration::from_millis(500));
+            server.give_back_ending().await.unwrap();
+        }
+        assert_eq!(world.store.calls(), calls, "{rate}, {burst}");
+        assert_eq!(world.store.left(&limit, "k").await, burst);
+    }
+}
+
 #[tokio::test]
 async fn an_exhausted_key_causes_few_calls() {
     let world = World::new();
