@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use rusqlite::{Connection, OptionalExtension as _};
+use stanchion_kernel::Timestamp;
 
 use crate::postgres::{
     Executor as _, InTransaction as _, PgQuery, PgTransaction, Pipeline, query, query_as,
@@ -14,6 +15,7 @@ use crate::{StoreError, Tx, TxKind};
 const CLAIM_SQLITE: &str = include_str!("idempotency/claim_sqlite.sql");
 const CLAIM_POSTGRES: &str = include_str!("idempotency/claim_postgres.sql");
 const CLAIM_SHARED_POSTGRES: &str = include_str!("idempotency/claim_shared_postgres.sql");
+const STORE_SQLITE: &str = include_str!("idempotency/store_sqlite.sql");
 const STORE_POSTGRES: &str = include_str!("idempotency/store_postgres.sql");
 const SELECT_SQLITE: &str = "SELECT fingerprint, status, headers, body FROM stanchion_store_idempotency WHERE caller = ?1 AND route = ?2 AND key = ?3";
 const SELECT_POSTGRES: &str = "SELECT fingerprint, status::bigint, headers, body FROM stanchion_store.idempotency WHERE caller = $1 AND route = $2 AND key = $3";
@@ -291,60 +293,74 @@ pub async fn store_responses(
     if responses.is_empty() {
         return Ok(());
     }
-    let keep_us = micros(keep);
-    let known = || StoreError::Duplicate("an idempotency key is known".to_owned());
     match tx.kind() {
         TxKind::Sqlite(tx, clock) => {
-            let now = clock.now().as_micros();
-            let store = move |connection: &Connection| {
-                responses.iter().try_for_each(|(key, response)| {
-                    match key.claim_sqlite(connection, now, keep_us)? {
-                        Claim::Fresh => key.respond_sqlite(connection, response),
-                        _ => Err(known()),
-                    }
-                })
-            };
-            tx.run(store).await
+            let now = clock.now();
+            tx.run(move |connection| store_responses_sqlite(connection, now, &responses, keep))
+                .await
         }
         TxKind::Postgres(tx) => {
-            let keys = responses.iter().map(|(key, _)| key);
-            let values = responses.iter().map(|(_, response)| response);
-            let store = query(STORE_POSTGRES)
-                .bind(
-                    keys.clone()
-                        .map(|key| key.caller.as_str())
-                        .collect::<Vec<_>>(),
-                )
-                .bind(
-                    keys.clone()
-                        .map(|key| key.route.as_str())
-                        .collect::<Vec<_>>(),
-                )
-                .bind(keys.clone().map(|key| key.key.as_str()).collect::<Vec<_>>())
-                .bind(keys.map(|key| key.fingerprint).collect::<Vec<_>>())
-                .bind(
-                    values
-                        .clone()
-                        .map(|response| i32::from(response.status))
-                        .collect::<Vec<_>>(),
-                )
-                .bind(
-                    values
-                        .clone()
-                        .map(|response| response.headers.as_str())
-                        .collect::<Vec<_>>(),
-                )
-                .bind(
-                    values
-                        .map(|response| response.body.as_slice())
-                        .collect::<Vec<_>>(),
-                )
-                .bind(keep_us)
-                .expect_rows(responses.len(), known)
-                .named("idempotency_store");
+            let store = store_responses_postgres(&responses, keep);
             Ok(tx.defer(store.into()).await?)
         }
     }
+}
+
+/// Returns the statement of [`store_responses`] for PostgreSQL.
+pub fn store_responses_postgres(
+    responses: &[(IdempotencyKey, StoredResponse)],
+    keep: Duration,
+) -> PgQuery {
+    fn column<'a, T, V>(rows: &[&'a T], value: impl Fn(&'a T) -> V) -> Vec<V> {
+        rows.iter().map(|row| value(row)).collect()
+    }
+    let (keys, values): (Vec<_>, Vec<_>) =
+        responses.iter().map(|(key, value)| (key, value)).unzip();
+    query(STORE_POSTGRES)
+        .bind(column(&keys, |key| key.caller.as_str()))
+        .bind(column(&keys, |key| key.route.as_str()))
+        .bind(column(&keys, |key| key.key.as_str()))
+        .bind(column(&keys, |key| key.fingerprint))
+        .bind(column(&values, |response| i32::from(response.status)))
+        .bind(column(&values, |response| response.headers.as_str()))
+        .bind(column(&values, |response| response.body.as_slice()))
+        .bind(micros(keep))
+        .expect_rows(responses.len(), known)
+        .named("idempotency_store")
+}
+
+/// Like [`store_responses`], within a write to SQLite.
+///
+/// # Errors
+/// Those of [`store_responses`].
+pub fn store_responses_sqlite(
+    connection: &Connection,
+    now: Timestamp,
+    responses: &[(IdempotencyKey, StoredResponse)],
+    keep: Duration,
+) -> Result<(), StoreError> {
+    let mut store = connection.prepare_cached(STORE_SQLITE)?;
+    for (key, response) in responses {
+        let stored = store.execute((
+            &key.caller,
+            &key.route,
+            &key.key,
+            key.fingerprint,
+            response.status,
+            &response.headers,
+            &response.body,
+            now.as_micros().saturating_add(micros(keep)),
+            now.as_micros(),
+        ))?;
+        if stored == 0 {
+            return Err(known());
+        }
+    }
+    Ok(())
+}
+
+fn known() -> StoreError {
+    StoreError::Duplicate("an idempotency key is known".to_owned())
 }
 
 fn micros(duration: Duration) -> i64 {

@@ -281,6 +281,11 @@ impl Store {
         self.0.hint.give(Audience::Queues(queues));
     }
 
+    /// Like [`Store::hint_jobs`], after a commit that has added nothing to the feed.
+    pub fn hint_workers(&self, queues: BTreeSet<String>) {
+        self.0.hint.give(Audience::OnlyWorkers(queues));
+    }
+
     /// Like [`Store::hint_jobs`], for a rare change whose queues are unknown.
     pub fn hint_all_queues(&self) {
         self.0.hint.give(Audience::AllQueues);

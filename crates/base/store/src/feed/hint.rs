@@ -36,7 +36,9 @@ struct Worker {
 impl Subscribers {
     fn wake(&self, audience: &Audience) {
         let increment = |count: &mut u64| *count = count.wrapping_add(1);
-        self.feed.send_modify(increment);
+        if audience.includes_feed() {
+            self.feed.send_modify(increment);
+        }
         if *audience == Audience::Feed {
             return;
         }
@@ -56,7 +58,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 #[derive(Debug, Default)]
 struct Pending {
     wanted: Notify,
-    audience: Mutex<Audience>,
+    audience: Mutex<Option<Audience>>,
 }
 
 /// Tells all servers that the feed may have new entries, or that there may be jobs to claim.
@@ -109,7 +111,10 @@ impl Hint {
         self.here.wake(&audience);
         if let Some(notifier) = &self.notifier {
             // The audience comes first, so that the sender sees it when it wakes up.
-            lock(&notifier.pending.audience).add(audience);
+            match &mut *lock(&notifier.pending.audience) {
+                Some(pending) => pending.add(audience),
+                none => *none = Some(audience),
+            }
             notifier.pending.wanted.notify_one();
         }
     }
@@ -152,7 +157,9 @@ impl Listener {
 async fn send(postgres: Postgres, pending: Arc<Pending>) {
     loop {
         pending.wanted.notified().await;
-        let audience = std::mem::take(&mut *lock(&pending.audience));
+        let Some(audience) = lock(&pending.audience).take() else {
+            continue;
+        };
         let notify = query(NOTIFY)
             .bind(CHANNEL)
             .bind(audience.to_payload())
