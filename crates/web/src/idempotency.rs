@@ -62,9 +62,7 @@ pub fn key(
     let Some(field) = fields.next() else {
         return Ok(None);
     };
-    let text = field.to_str().ok().filter(|text| {
-        (1..=MAX_LENGTH).contains(&text.len()) && text.bytes().all(|b| b.is_ascii_graphic())
-    });
+    let text = field.to_str().ok().filter(|text| is_valid(text));
     let (Some(text), None) = (text, fields.next()) else {
         return Err(Problem::new(ProblemKind::BAD_REQUEST).detail(
             "`Idempotency-Key` must have 1 to 255 visible ASCII characters and occur once",
@@ -76,6 +74,32 @@ pub fn key(
         key: text.to_owned(),
         fingerprint: fingerprint(target, headers, body),
     }))
+}
+
+/// Like [`key`], for an item of a bulk request that stands for a request of `route` with this body.
+///
+/// # Errors
+/// `bad-request` if the key does not have 1 to 255 visible ASCII characters.
+pub fn item_key(
+    caller: &Caller,
+    route: &str,
+    text: String,
+    body: &[u8],
+) -> Result<IdempotencyKey, Problem> {
+    if !is_valid(&text) {
+        return Err(Problem::new(ProblemKind::BAD_REQUEST)
+            .detail("an idempotency key must have 1 to 255 visible ASCII characters"));
+    }
+    Ok(IdempotencyKey {
+        caller: caller.key(),
+        route: route.to_owned(),
+        key: text,
+        fingerprint: fingerprint(None, &HeaderMap::new(), body),
+    })
+}
+
+fn is_valid(key: &str) -> bool {
+    (1..=MAX_LENGTH).contains(&key.len()) && key.bytes().all(|byte| byte.is_ascii_graphic())
 }
 
 /// Runs `write`, and with a key at most once: a retry gets the stored response.
@@ -114,7 +138,11 @@ pub async fn once_for_all_callers(
     respond(keyed.ok_or(ProblemKind::ALREADY_APPLIED)?)
 }
 
-async fn to_stored(response: Response) -> Result<StoredResponse, Problem> {
+/// Converts a response to its stored form.
+///
+/// # Errors
+/// If its body cannot be read.
+pub async fn to_stored(response: Response) -> Result<StoredResponse, Problem> {
     let (parts, body) = response.into_parts();
     Ok(stored(parts.status, &parts.headers, &collect(body).await?))
 }

@@ -168,7 +168,7 @@ async fn under_load(
     route.apply_mitigations(&caller)?;
     undeclared::check_body(&route.route.info, &mut request).await?;
     let memory = route.read_body(&caller, &mut request).await?;
-    if route.route.info.bulk_of.is_some() {
+    if route.route.info.bulk_of.is_some() || route.route.info.includes.is_some() {
         request.extensions_mut().insert(ItemLimits(route.clone()));
     }
     let slot = route.wait_for_slot(&caller).await?;

@@ -75,6 +75,8 @@ pub struct RouteInfo {
     pub is_durable: bool,
     /// The route of which this one is the [bulk form](Route::bulk_of).
     pub bulk_of: Option<&'static str>,
+    /// The route whose work this one can [include](Route::including).
+    pub includes: Option<&'static str>,
 }
 
 /// Kind of a route, which determines its limits on concurrency and time.
@@ -143,6 +145,7 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
                 is_compressed: false,
                 is_durable: method != "GET" && access != Access::Operator,
                 bulk_of: None,
+                includes: None,
             },
             schemas,
             paths,
@@ -207,6 +210,14 @@ impl<S: Clone + Send + Sync + 'static> Route<S> {
         self
     }
 
+    /// Marks a route whose requests can also do the work of another one. The handler must first
+    /// pass that route's limits, with [`ItemLimits::charge_included`](crate::ItemLimits).
+    #[must_use]
+    pub fn including(mut self, route: &'static str) -> Self {
+        self.info.includes = Some(route);
+        self
+    }
+
     /// Compresses the response. This pays for lists, but would delay the lines of a stream that
     /// reports progress.
     #[must_use]
@@ -251,6 +262,7 @@ impl RouteInfo {
             is_compressed: false,
             is_durable: false,
             bulk_of: None,
+            includes: None,
         }
     }
 

@@ -1,6 +1,7 @@
 //! The state of the middleware: one part for all routes, and one for each.
 
-use std::sync::{Arc, Once};
+use std::collections::HashMap;
+use std::sync::{Arc, Once, PoisonError, RwLock};
 
 use stanchion_guard::Class;
 use stanchion_kernel::sampling::{RouteSampler, Sampler};
@@ -66,6 +67,8 @@ pub(crate) struct Shared {
     pub(super) metrics: SharedMetrics,
     pub(super) security: SecurityHeaders,
     pub(super) compression: Threads,
+    /// All routes by their names.
+    routes: RwLock<HashMap<Arc<str>, Arc<RouteState>>>,
 }
 
 /// Limits on concurrent requests.
@@ -116,6 +119,7 @@ impl Shared {
             metrics,
             security: SecurityHeaders::new(config),
             compression: Threads::new(),
+            routes: RwLock::default(),
         }
     }
 }
@@ -167,7 +171,22 @@ pub(crate) struct Middleware {
 impl Middleware {
     pub(crate) fn new(shared: Arc<Shared>, info: RouteInfo) -> Self {
         let route = Arc::new(RouteState::new(&shared, info));
+        shared
+            .routes
+            .write()
+            .unwrap_or_else(PoisonError::into_inner)
+            .insert(Arc::clone(&route.span_name), Arc::clone(&route));
         Self { shared, route }
+    }
+
+    /// Returns the middleware of the route that this one [includes](crate::Route::including).
+    pub(super) fn included(&self) -> Option<Self> {
+        let routes = self.shared.routes.read();
+        let routes = routes.unwrap_or_else(PoisonError::into_inner);
+        Some(Self {
+            shared: Arc::clone(&self.shared),
+            route: Arc::clone(routes.get(self.route.info.includes?)?),
+        })
     }
 
     /// Creates the middleware for CORS preflights. They have no rate limits, because browsers add
