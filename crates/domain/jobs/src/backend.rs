@@ -1,6 +1,7 @@
 //! The interface to stored jobs, [`JobStore`], and its implementation for each database.
 
 mod bucket;
+mod dependencies;
 mod depth;
 mod ending;
 mod jitter;
@@ -21,13 +22,15 @@ use std::time::Duration;
 use stanchion_kernel::Entropy;
 use stanchion_store::{Backend, Migrations, Store, StoreConfig, StoreError, migrations};
 
-use crate::model::{NewJob, QueueName};
+use crate::model::{NewJob, QueueName, RunAt};
 pub use crate::rescue::RescueRules;
-pub(crate) use ending::is_rejection;
+pub(crate) use dependencies::dependents_hint;
+pub use ending::is_rejection;
 pub use job_store::{
-    Cancelled, Changed, Filter, JobStore, MAX_RATES, MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER,
-    Page, Range, Requeue, RescueScope, Rescued, Retention, RunningAttempt, Sample, Scan,
-    ScheduleRow, SkipReason, Summary, TOPIC, Throughput,
+    CANCELLED_TOPIC, COMPLETED_TOPIC, Cancelled, Changed, Filter, JobStore, KeyedResponses,
+    MAX_RATES, MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER, Page, Range, Requeue, RescueScope,
+    Rescued, Retention, RunningAttempt, Sample, Scan, ScheduleRow, SkipReason, Standing, Summary,
+    TOPIC, Throughput,
 };
 pub use queue::{
     Batch, Claim, CompletionReport, Heartbeat, Holder, LeaseStatus, QueueDepth, Quota, Throttled,
@@ -48,6 +51,7 @@ pub const MIGRATIONS: Migrations = migrations! {
         "0007_lost_keys",
         "0008_free_slots",
         "0009_blocked_state",
+        "0010_dependencies",
     ],
 };
 
@@ -88,9 +92,27 @@ fn names<'a>(queues: impl IntoIterator<Item = &'a QueueName>) -> BTreeSet<String
     queues.into_iter().map(QueueName::to_string).collect()
 }
 
-/// Returns the names of the queues of new jobs, for a hint.
+/// Returns the names for a hint about new jobs.
 fn queues_of(jobs: &[NewJob]) -> BTreeSet<String> {
-    names(jobs.iter().map(|job| &job.queue))
+    let name = |job: &NewJob| {
+        if job.after.is_empty() {
+            job.queue.to_string()
+        } else {
+            dependencies::HINT.to_owned()
+        }
+    };
+    jobs.iter().map(name).collect()
+}
+
+/// Returns a function that wakes the workers of these new jobs after their commit, if one is due.
+fn hint_later<'a>(store: &'a Store, jobs: &[NewJob]) -> impl FnOnce() + use<'a> {
+    let is_due = |job: &NewJob| job.run_at == RunAt::Now || !job.after.is_empty();
+    let queues = jobs.iter().any(is_due).then(|| queues_of(jobs));
+    move || {
+        if let Some(queues) = queues {
+            store.hint_workers(queues);
+        }
+    }
 }
 
 /// Converts a duration to the microseconds that both databases store.

@@ -1,16 +1,18 @@
 //! Claims jobs by the shares of their priorities.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use stanchion_kernel::Clock;
 use stanchion_store::StoreError;
 
-use crate::backend::{Batch, Claim, Holder, JobStore, RescueRules, Verdict};
+use crate::backend::{
+    Batch, Claim, CompletionReport, Holder, JobStore, RescueRules, RunningAttempt, Verdict,
+};
 use crate::ending::poisoned;
 use crate::model::{Claimed, Kind, QueueName, Settlement};
 use crate::observe;
-use crate::share::Shares;
+use crate::share::{Request, Shares};
 
 /// Maximum number of calls for one claim. A further call is made if priorities that were expected
 /// to have jobs were empty.
@@ -127,6 +129,55 @@ impl Claims<'_> {
         self.claim_by(call, (max_jobs, true), holder, take).await
     }
 
+    /// Completes jobs, and claims up to `max_jobs` others in the same commit. See
+    /// [`JobStore::try_complete`].
+    pub(crate) async fn try_claim_after(
+        &self,
+        reports: Vec<CompletionReport>,
+        max_jobs: u32,
+        kinds: &[Kind],
+        holder: Holder,
+    ) -> Result<(Vec<RunningAttempt>, Vec<Claimed>), StoreError> {
+        let began = self.clock.monotonic();
+        let (request, claim) = self.plan((max_jobs, true), holder, began);
+        let next = (!self.queues.is_empty()).then_some((claim, kinds));
+        let (attempts, batch) = self.job_store.try_complete(reports, next).await?;
+        let batch = batch.inspect(|batch| {
+            self.record(&request, batch, began);
+        });
+        Ok((attempts, batch.unwrap_or_default().jobs))
+    }
+
+    fn shares(&self) -> MutexGuard<'_, Shares> {
+        self.shares.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Divides a claim among the priorities.
+    fn plan(
+        &self,
+        (max_jobs, starts): (u32, bool),
+        holder: Holder,
+        now: Duration,
+    ) -> (Request, Claim) {
+        let request = self.shares().request(max_jobs, now);
+        let mut quotas = request.quotas.clone();
+        quotas.retain(|quota| self.queues.contains(&quota.queue));
+        let claim = Claim {
+            holder,
+            quotas,
+            max_jobs,
+            starts,
+        };
+        (request, claim)
+    }
+
+    /// Counts claimed jobs, and returns the number that a further call should ask for.
+    fn record(&self, request: &Request, batch: &Batch, began: Duration) -> u32 {
+        let now = self.clock.monotonic();
+        observe::claimed(now.saturating_sub(began), &batch.jobs);
+        self.shares().record(request, batch, now)
+    }
+
     async fn claim_by<F>(
         &self,
         call: impl Fn(Claim) -> F,
@@ -140,25 +191,14 @@ impl Claims<'_> {
         if self.queues.is_empty() {
             return Ok(None);
         }
-        let shares = || self.shares.lock().unwrap_or_else(PoisonError::into_inner);
         let mut left = max_jobs;
         for _ in 0..MAX_CALLS {
             let began = self.clock.monotonic();
-            let request = shares().request(left, began);
-            let mut quotas = request.quotas.clone();
-            quotas.retain(|quota| self.queues.contains(&quota.queue));
-            let claim = Claim {
-                holder: holder(),
-                quotas,
-                max_jobs: left,
-                starts,
-            };
+            let (request, claim) = self.plan((left, starts), holder(), began);
             let Some(batch) = call(claim).await? else {
                 return Ok(None);
             };
-            let now = self.clock.monotonic();
-            observe::claimed(now.saturating_sub(began), &batch.jobs);
-            let more = shares().record(&request, &batch, now);
+            let more = self.record(&request, &batch, began);
             let is_filled = batch.jobs.len() >= left as usize;
             take(batch.jobs);
             if is_filled {

@@ -5,7 +5,9 @@ mod claims;
 mod cleanup;
 mod concurrency;
 mod dead_letters;
+mod dependencies;
 mod enqueues;
+mod handovers;
 mod lists;
 mod poison;
 mod rates;
@@ -55,6 +57,7 @@ macro_rules! conformance_cases {
             enqueues::a_unique_job_is_enqueued_once_by_two_servers,
             enqueues::a_unique_key_prevents_duplicates_within_its_scope,
             enqueues::the_first_of_two_jobs_with_a_unique_key_is_enqueued,
+            enqueues::a_duplicate_can_expedite_its_own_unstarted_job,
             claims::every_job_is_claimed_once_by_two_servers,
             claims::jobs_are_claimed_in_the_order_in_which_they_are_due,
             claims::quotas_limit_each_queue_and_priority,
@@ -135,6 +138,17 @@ macro_rules! conformance_cases {
             concurrency::many_requests_for_one_key_do_not_delay_another,
             concurrency::racing_servers_keep_the_limit_and_leave_no_job_blocked,
             concurrency::thousands_of_keys_are_admitted,
+            dependencies::a_job_starts_after_all_that_it_waits_for,
+            dependencies::a_dead_letter_blocks_until_it_is_retried,
+            dependencies::an_end_without_a_completion_cancels_all_later_jobs,
+            dependencies::a_dependent_job_is_on_no_wait_list,
+            dependencies::a_completed_job_is_kept_while_another_waits_for_it,
+            dependencies::many_dependent_jobs_are_unblocked_in_steps,
+            dependencies::a_completion_during_the_enqueue_strands_no_job,
+            dependencies::a_check_during_a_completion_postpones_no_job,
+            dependencies::only_jobs_that_ask_for_it_announce_their_end,
+            handovers::only_new_completions_claim_the_next_jobs,
+            handovers::a_result_can_be_large_or_dropped,
             rates::servers_share_the_tokens_of_a_queue,
             rates::a_token_is_there_when_the_claim_said,
             rates::retries_and_suspects_pay_too,

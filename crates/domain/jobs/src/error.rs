@@ -3,8 +3,8 @@ use std::fmt;
 use stanchion_store::StoreError;
 
 use crate::model::{
-    JobId, MAX_ARGS_BYTES, MAX_CONCURRENCY, MAX_CONCURRENCY_KEY_BYTES, MAX_NAME, MAX_RATE_TOKENS,
-    MAX_RESULT_BYTES, MAX_WORKER,
+    JobId, MAX_AFTER, MAX_ARGS_BYTES, MAX_CONCURRENCY, MAX_CONCURRENCY_KEY_BYTES, MAX_NAME,
+    MAX_RATE_TOKENS, MAX_RESULT_BYTES, MAX_WORKER,
 };
 
 /// Error of a call. The call has changed nothing, unless the error is
@@ -70,6 +70,9 @@ pub enum Invalid {
         "a result must be JSON of at most {MAX_RESULT_BYTES} bytes: put large data in an object store, and return its object key"
     )]
     Result,
+    /// A job waits for too many others, or has a unique key as well.
+    #[error("a job can wait for at most {MAX_AFTER} others, and cannot have a unique key as well")]
+    After,
     /// Too many jobs for one call.
     #[error("one call can enqueue at most 10000 jobs")]
     Bulk,

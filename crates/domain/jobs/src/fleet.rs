@@ -221,6 +221,7 @@ async fn follow_load(
         let requeued = job_store.requeue_skipped(MAX_SKIPPED).await;
         log_failure("requeue_skipped", requeued);
         log_failure("admit", job_store.sweep(MAX_SKIPPED).await);
+        log_failure("admit", job_store.resolve_dependencies(MAX_SKIPPED).await);
         match monitor.measure().await {
             Ok(loads) => {
                 let workers = autoscaler.observe_queues(&loads, Some(&config.queues));

@@ -129,7 +129,8 @@ fn tally(
     for figures in figures.iter().filter(|depth| depth.unfinished() > 0) {
         let load = loads.entry(figures.queue.clone()).or_default();
         load.backlog += figures.backlog;
-        load.blocked += figures.blocked;
+        // No number of workers can start a job that waits for other jobs.
+        load.blocked += figures.blocked.saturating_sub(figures.dependent);
         load.contended_slots += figures.contended_slots;
         load.in_flight += figures.in_flight;
         load.parked += figures.parked;
@@ -180,6 +181,7 @@ mod tests {
             retrying: 7,
             dead: 7,
             blocked: 7,
+            dependent: 0,
             oldest_blocked_age: Duration::ZERO,
             blocking_age: Duration::ZERO,
             contended_slots: 1,

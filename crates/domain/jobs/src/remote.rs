@@ -1,6 +1,7 @@
 //! Workers in other processes, in any language, which claim jobs and report results over a protocol
 //! that the application provides, such as HTTP.
 
+mod handover;
 mod queue_state;
 mod reports;
 mod waiting;
@@ -377,16 +378,9 @@ impl RemoteWorkers {
     /// Claims suspects if it is their turn, or otherwise jobs by their shares, including parked
     /// ones of these kinds.
     async fn claim_now(&self, request: &ClaimRequest, kinds: &[Kind]) -> Result<Found, JobsError> {
-        let config = &self.0.config;
         let state = self.state(&request.queue);
-        let claims = Claims {
-            job_store: &*self.0.job_store,
-            clock: &self.0.clock,
-            shares: &state.shares,
-            queues: &config.paused.others(std::slice::from_ref(&request.queue)),
-            aging: config.aging,
-            rules: config.rules,
-        };
+        let queues = self.unpaused(&request.queue);
+        let claims = self.claims(&state, &queues);
         let max_jobs = request.max_jobs.min(MAX_CLAIM);
         let mut claimed = Vec::new();
         let holder = || self.holder(request);
@@ -446,6 +440,22 @@ impl RemoteWorkers {
                 self.give_back(claimed).await;
                 Err(error.into())
             }
+        }
+    }
+
+    /// Returns the queue, unless it is paused.
+    fn unpaused(&self, queue: &QueueName) -> Vec<QueueName> {
+        self.0.config.paused.others(std::slice::from_ref(queue))
+    }
+
+    fn claims<'a>(&'a self, state: &'a QueueState, queues: &'a [QueueName]) -> Claims<'a> {
+        Claims {
+            job_store: &*self.0.job_store,
+            clock: &self.0.clock,
+            shares: &state.shares,
+            queues,
+            aging: self.0.config.aging,
+            rules: self.0.config.rules,
         }
     }
 

@@ -1,10 +1,13 @@
 //! The services of the module.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use stanchion_guard::{Mitigations, Switch};
 use stanchion_jobs::remote::{RemoteConfig, RemoteWorkers};
-use stanchion_jobs::{JobId, JobRow, Jobs, LinkTrace, PausedQueues, QueueName};
+use stanchion_jobs::{
+    EndWatcher, JobId, JobRow, Jobs, LinkTrace, NewJob, PausedQueues, QueueName, State,
+};
 use stanchion_web::auth::{Caller, Scope};
 use stanchion_web::{Host, Problem, ProblemKind, WaitSlots};
 use tokio::sync::Semaphore;
@@ -31,6 +34,9 @@ pub struct JobsApi {
     pub(crate) schedules: Schedules,
     /// One slot for each claim that may wait.
     pub(crate) waiting: WaitSlots,
+    pub(crate) ends: EndWatcher,
+    /// One slot for each request that waits for the end of a job.
+    pub(crate) waiting_for_ends: WaitSlots,
     /// One permit for each request that is retrying several jobs.
     pub(crate) requeues: Arc<Semaphore>,
 }
@@ -56,6 +62,8 @@ impl JobsApi {
             schedules: Schedules::new(jobs.clone(), settings, own_kinds.clone()),
             jobs,
             waiting: WaitSlots::new(settings.max_waiting),
+            ends: EndWatcher::new(job_store.clone(), clock.clone()),
+            waiting_for_ends: WaitSlots::new(settings.max_waiting),
             worker_demand: WorkerDemand::new(job_store.clone(), clock.clone()),
             remote_workers: RemoteWorkers::new(
                 job_store,
@@ -81,17 +89,48 @@ impl JobsApi {
     /// not exist.
     pub(crate) async fn job_of(&self, caller: &Caller, id: JobId) -> Result<JobRow, Problem> {
         let row = self.jobs.get(id).await.map_err(to_problem)?;
-        let is_own = only_producer(caller).is_none_or(|own| Some(own) == row.producer);
-        let is_visible = is_own && caller.queues.allows(row.queue.as_str());
-        is_visible
+        may_read(caller, &row.queue, row.producer.as_deref())
             .then_some(row)
             .ok_or_else(|| Problem::new(ProblemKind::NOT_FOUND))
+    }
+
+    /// Checks that the caller may read all jobs that a new one waits for, and leaves out those that
+    /// have completed.
+    pub(crate) async fn check_after(
+        &self,
+        caller: &Caller,
+        job: &mut NewJob,
+    ) -> Result<(), Problem> {
+        if job.after.is_empty() {
+            return Ok(());
+        }
+        let found = self.jobs.job_store().standings(job.after.clone()).await?;
+        let states: HashMap<JobId, State> = found
+            .into_iter()
+            .filter(|found| may_read(caller, &found.queue, found.producer.as_deref()))
+            .map(|found| (found.id, found.state))
+            .collect();
+        if let Some(index) = job.after.iter().position(|id| !states.contains_key(id)) {
+            let unknown = job.after.iter().filter(|id| !states.contains_key(id));
+            let message = format!(
+                "must be a stored job that you may read; {} of the ids are not",
+                unknown.count()
+            );
+            return Err(Problem::invalid(format!("/after/{index}"), message));
+        }
+        job.after.retain(|id| states[id] != State::Completed);
+        Ok(())
     }
 
     /// Returns the service that accepts the caller's heartbeats and results.
     pub(crate) fn reports_of(&self, caller: &Caller) -> RemoteWorkers {
         self.remote_workers.within(only_queues(caller))
     }
+}
+
+fn may_read(caller: &Caller, queue: &QueueName, producer: Option<&str>) -> bool {
+    let is_own = only_producer(caller).is_none_or(|own| Some(own.as_str()) == producer);
+    is_own && caller.queues.allows(queue.as_str())
 }
 
 /// Returns the queues to which the caller is limited; `None` if it may use all.

@@ -44,6 +44,16 @@ pub(crate) struct JobInput {
     /// Prevents duplicates of the job.
     #[serde(default)]
     unique: Option<UniqueInput>,
+    /// Jobs that must complete before this one starts. They must be stored, and you must be allowed
+    /// to read them. A dead letter keeps this job blocked until it is retried. If one is cancelled,
+    /// discarded or expires, this job is cancelled too. Cannot be combined with `unique`.
+    #[serde(default)]
+    #[schema(value_type = Option<Vec<stanchion_kernel::Uuid>>, max_items = 1000)]
+    after: Option<Vec<JobId>>,
+    /// Whether to send the event `job.completed` or `job.cancelled` when the job ends; default
+    /// `false`.
+    #[serde(default)]
+    notify: Option<bool>,
     /// Limits how many jobs with the same key run at once.
     #[serde(default)]
     concurrency: Option<ConcurrencyInput>,
@@ -63,6 +73,10 @@ pub(crate) struct UniqueInput {
     /// States in which the job prevents duplicates; default `unfinished`.
     #[serde(default)]
     scope: ScopeName,
+    /// If this is a duplicate of your own job that has never started, that job takes the earlier
+    /// start and the more urgent priority of the two. By default, it stays as it is.
+    #[serde(default)]
+    expedite: bool,
 }
 
 /// Limit for the jobs with one key that run at the same time in a queue, across all workers.
@@ -122,6 +136,7 @@ impl JobInput {
             .map(Priority::new)
             .transpose()
             .map_err(to_problem)?;
+        let expedite = self.unique.as_ref().is_some_and(|unique| unique.expedite);
         let unique = self.unique.map(|unique| unique_key(&queue, &kind, &unique));
         let request = JobRequest {
             run_at: self.run_at,
@@ -129,12 +144,17 @@ impl JobInput {
             policy: self.policy,
             ..JobRequest::new(kind, queue, &self.args)
         };
-        Ok(NewJob {
+        let job = NewJob {
             priority: priority.unwrap_or_default(),
             unique: unique.transpose()?,
+            expedite,
+            after: self.after.unwrap_or_default(),
+            notify: self.notify.unwrap_or_default(),
             concurrency: self.concurrency.map(ConcurrencyInput::check).transpose()?,
             ..request.into_job(id, own_kinds)?
-        })
+        };
+        job.check().map_err(to_problem)?;
+        Ok(job)
     }
 }
 

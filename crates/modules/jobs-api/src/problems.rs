@@ -114,6 +114,7 @@ fn from_invalid(invalid: &Invalid) -> Problem {
         Invalid::TimeZone => "/time_zone",
         Invalid::Policy(_) => "/policy",
         Invalid::RunAt => "/run_at",
+        Invalid::After => "/after",
         Invalid::ConcurrencyKey => "/concurrency/key",
         Invalid::ConcurrencyMax => "/concurrency/max",
         Invalid::RateTokens => "/rate/tokens",

@@ -25,6 +25,13 @@ const OWN: Access = Either(JobsEnqueue, JobsAdmin);
 pub(crate) fn all() -> Vec<Route<Arc<JobsApi>>> {
     vec![
         Route::new(routes!(jobs::enqueue::enqueue_job), ENQUEUE, Writes),
+        Route::new(
+            routes!(jobs::enqueue_batch::enqueue_job_batch),
+            ENQUEUE,
+            Writes,
+        )
+        .bulk_of("POST /v1/jobs")
+        .repeatable(),
         Route::new(routes!(jobs::enqueue_many::enqueue_jobs), ENQUEUE, Bulk),
         Route::new(routes!(queues::claim::claim_jobs), WORK, Writes)
             .volatile()
@@ -34,14 +41,18 @@ pub(crate) fn all() -> Vec<Route<Arc<JobsApi>>> {
             .volatile()
             .repeatable(),
         Route::new(routes!(jobs::complete::complete_job), WORK, Sales).repeatable(),
-        Route::new(routes!(jobs::complete_many::complete_jobs), WORK, Sales).repeatable(),
+        Route::new(routes!(jobs::complete_many::complete_jobs), WORK, Sales)
+            .including("POST /v1/queues/{queue}/claim")
+            .repeatable(),
         Route::new(routes!(jobs::fail::fail_job), WORK, Sales),
         Route::new(routes!(queues::list::list_queues), Key(JobsRead), Reads)
             .kind(RouteKind::Light)
             .compressed(),
         Route::new(routes!(queues::rate::put_queue_rate), ADMIN, Writes),
         Route::new(routes!(queues::rate::delete_queue_rate), ADMIN, Writes),
-        Route::new(routes!(jobs::get::get_job), OWN, Reads).compressed(),
+        Route::new(routes!(jobs::get::get_job), OWN, Reads)
+            .kind(RouteKind::LongPoll)
+            .compressed(),
         Route::new(routes!(schedules::list_schedules), OWN, Bulk).compressed(),
         Route::new(routes!(schedules::put_schedule), ENQUEUE, Writes),
         Route::new(routes!(schedules::delete_schedule), OWN, Writes),

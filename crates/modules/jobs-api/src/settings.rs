@@ -42,8 +42,9 @@ stanchion_kernel::section! {
         /// Maximum waiting time of a claim over HTTP. It is limited to three quarters of
         /// `server.request_timeout_ms`.
         claim_wait_ms: u64 = millis(RemoteConfig::default().longest_wait), Integer(0..=60_000);
-        /// Maximum number of waiting claims over HTTP. Further claims get 503 with `Retry-After`. A
-        /// single API key can use at most three quarters of the slots that other keys leave free.
+        /// Maximum number of waiting claims over HTTP, and likewise of requests that wait for the
+        /// end of a job. Further ones get 503 with `Retry-After`. A single API key can use at most
+        /// three quarters of the slots that other keys leave free.
         max_waiting: usize = 256, Integer(1..=100_000);
         /// Whether `stanchion serve` runs jobs too. If not, it still retries the jobs of dead
         /// workers, deletes old jobs and collects metrics.

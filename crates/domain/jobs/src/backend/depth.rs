@@ -7,7 +7,8 @@ use crate::model::{Priority, QueueName};
 /// Number of jobs of a queue and priority in one state.
 #[derive(Clone, Debug)]
 pub(crate) struct Count {
-    /// `ready`, `scheduled`, `retrying`, `running`, `parked`, `dead`, `blocked` or `blocking`.
+    /// `ready`, `scheduled`, `retrying`, `running`, `parked`, `dead`, `blocked`, `dependent` or
+    /// `blocking`.
     /// `scheduled` includes `retrying`, so that an index alone can count it. Both are therefore
     /// counted up to twice the limit.
     pub(crate) state: String,
@@ -35,7 +36,10 @@ pub(crate) fn merge(counts: Vec<Count>, count_to: u32) -> Vec<QueueDepth> {
                 depth.backlog = (depth.backlog + jobs).min(limit);
                 depth.oldest_age = depth.oldest_age.max(age);
             }
-            "blocked" => {
+            state @ ("blocked" | "dependent") => {
+                if state == "dependent" {
+                    depth.dependent += jobs;
+                }
                 depth.blocked = (depth.blocked + jobs).min(limit);
                 depth.oldest_blocked_age = depth.oldest_blocked_age.max(age);
             }

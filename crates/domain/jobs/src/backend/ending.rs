@@ -17,7 +17,8 @@ pub(super) const POSTPONE: Duration = Duration::from_mins(1);
 
 /// Whether the database may accept the other jobs of a failed call. `Busy` is the timeout for a row
 /// that another client has locked.
-pub(crate) fn is_rejection(error: &StoreError) -> bool {
+#[must_use]
+pub fn is_rejection(error: &StoreError) -> bool {
     use StoreError::{Busy, Corrupt, Damaged, Database, Duplicate, StatementTimeout};
     matches!(
         error,
@@ -70,7 +71,7 @@ impl Ending {
             Outcome::GiveBack | Outcome::Park | Outcome::Outage { .. } => (false, false),
         };
         let result = match &outcome {
-            Outcome::Completed(Some(result)) => Some(result.as_str().to_owned()),
+            Outcome::Completed(Some(result)) => result.stored().map(str::to_owned),
             _ => None,
         };
         let (delay, text) = match outcome {
@@ -79,7 +80,8 @@ impl Ending {
             }
             Outcome::Snooze { after } => (Some(after), None),
             Outcome::Dead { message, .. } => (None, Some(message)),
-            Outcome::Completed(_) | Outcome::GiveBack | Outcome::Park | Outcome::Cancelled => {
+            Outcome::Completed(Some(result)) => (None, result.why_dropped().map(str::to_owned)),
+            Outcome::Completed(None) | Outcome::GiveBack | Outcome::Park | Outcome::Cancelled => {
                 (None, None)
             }
         };

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use stanchion_kernel::Timestamp;
+use stanchion_store::idempotency::{IdempotencyKey, StoredResponse};
 use stanchion_store::{Listener, StoreError, Transaction};
 
 use super::queue::{
@@ -20,6 +21,15 @@ use crate::states::State;
 /// Topic of jobs in the change feed. Only dead letters are announced; the version is the number of
 /// the last attempt.
 pub const TOPIC: &str = "job";
+/// Topic of the completed jobs that have [`NewJob::notify`]. The version is the number of the last
+/// attempt. The state has the queue, a space and the producer, which decide who may see the entry.
+pub const COMPLETED_TOPIC: &str = "job_completed";
+/// Like [`COMPLETED_TOPIC`], for cancelled jobs and discarded dead letters.
+pub const CANCELLED_TOPIC: &str = "job_cancelled";
+
+/// Turns the results of an enqueue into the responses that are stored with it.
+pub type KeyedResponses =
+    Box<dyn FnOnce(&[Enqueued]) -> Vec<(IdempotencyKey, StoredResponse)> + Send>;
 
 /// Maximum number of schedules that have a producer.
 pub const MAX_SCHEDULES: u32 = 500;
@@ -47,6 +57,7 @@ pub(super) const MAX_LEAD: Duration = Duration::from_secs(10);
 ///   transaction commits late can be overtaken.
 /// * No more jobs of a concurrency key can be claimed than its limit allows. If a slot is free, a
 ///   blocked job gets it by the next [`JobStore::sweep`] at the latest.
+/// * A job is not claimed before all jobs of its [`NewJob::after`] have completed.
 /// * All claims together take jobs from a queue no faster than its [`Rate`].
 ///
 /// # Errors
@@ -64,6 +75,19 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// Enqueues all jobs or none. Returns one result for each job, in the same order. The caller
     /// has validated the jobs with [`NewJob::check`].
     async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError>;
+
+    /// Enqueues jobs as [`JobStore::enqueue`] does, and in the same commit stores responses under
+    /// new idempotency keys, for the duration `keep`. It waits only briefly for a lock.
+    ///
+    /// # Errors
+    /// [`StoreError::Duplicate`] if an idempotency key is not new, and [`StoreError::Busy`] if
+    /// another transaction has taken one of them or a unique key.
+    async fn enqueue_with_keys(
+        &self,
+        jobs: Vec<NewJob>,
+        responses: KeyedResponses,
+        keep: Duration,
+    ) -> Result<Vec<Enqueued>, StoreError>;
 
     /// Claims due jobs, at most [`Quota::jobs`](super::Quota::jobs) of each quota and
     /// [`Claim::max_jobs`] in all.
@@ -85,8 +109,7 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// [`JobStore::has_suspected`] and [`JobStore::unpark`] first.
     ///
     /// If it returns `None`, nothing has changed, and the caller must make those calls separately.
-    /// The default implementation always returns `None`, because an embedded database has no round
-    /// trips to save.
+    /// The default implementation always returns `None`.
     async fn try_claim(&self, claim: Claim, kinds: &[Kind]) -> Result<Option<Batch>, StoreError> {
         let _ = (claim, kinds);
         Ok(None)
@@ -130,14 +153,17 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     ///
     /// It skips stale fences, locked jobs and jobs outside of [`CompletionReport::within`]. For
     /// those, the caller falls back to [`JobStore::running`] and [`JobStore::try_settle`]. The
-    /// default implementation skips all jobs, because an embedded database has no round trips to
-    /// save.
+    /// default implementation skips all jobs.
+    ///
+    /// If it has skipped none, it runs [`JobStore::try_claim`] for `next` in the same commit. So
+    /// repeated reports claim nothing.
     async fn try_complete(
         &self,
         reports: Vec<CompletionReport>,
-    ) -> Result<Vec<RunningAttempt>, StoreError> {
-        let _ = reports;
-        Ok(Vec::new())
+        next: Option<(Claim, &[Kind])>,
+    ) -> Result<(Vec<RunningAttempt>, Option<Batch>), StoreError> {
+        let _ = (reports, next);
+        Ok((Vec::new(), None))
     }
 
     /// Number of jobs by queue and priority. Queues without unfinished jobs or dead letters are
@@ -246,6 +272,11 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     /// their number. A [`Runner`](crate::Runner) calls it once in each poll interval.
     async fn sweep(&self, limit: u32) -> Result<u64, StoreError>;
 
+    /// Unblocks or cancels the jobs whose [awaited jobs](NewJob::after) have ended. It checks about
+    /// `limit` dependencies, and returns their number. A [`Runner`](crate::Runner) calls it after a
+    /// hint, and once in each poll interval.
+    async fn resolve_dependencies(&self, limit: u32) -> Result<u64, StoreError>;
+
     /// Gives a queue a rate. A new rate starts with a full token bucket. If the queue already has a
     /// rate, the tokens that it has used stay used. Returns `false` and changes nothing if
     /// [`MAX_RATES`] other queues have one.
@@ -302,6 +333,9 @@ pub trait JobStore: Send + Sync + fmt::Debug {
 
     /// Lists dead letters or unfinished jobs without their contents, the oldest first.
     async fn summaries(&self, scan: Scan) -> Result<Vec<Summary>, StoreError>;
+
+    /// Finds the states and owners of jobs, in any order. Unknown ids are omitted.
+    async fn standings(&self, ids: Vec<JobId>) -> Result<Vec<Standing>, StoreError>;
 
     /// Finds a job, whether it has ended or not.
     async fn job(&self, id: JobId) -> Result<Option<JobRow>, StoreError>;
@@ -526,6 +560,19 @@ pub struct Summary {
     pub concurrency_key: Option<String>,
     /// Reason of a dead letter.
     pub reason: Option<Reason>,
+}
+
+/// The state of a job, and the fields that decide who may read it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Standing {
+    /// Id of the job.
+    pub id: JobId,
+    /// Name of the queue.
+    pub queue: QueueName,
+    /// Current state.
+    pub state: State,
+    /// See [`NewJob::producer`].
+    pub producer: Option<String>,
 }
 
 /// A page of jobs.

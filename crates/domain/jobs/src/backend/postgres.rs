@@ -1,5 +1,6 @@
 mod claim;
 mod convert;
+mod dependencies;
 mod depth;
 mod enqueue;
 mod prune;
@@ -18,24 +19,26 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use stanchion_kernel::Timestamp;
-use stanchion_store::postgres::{Connection, Pipeline, query, query_scalar};
-use stanchion_store::{Listener, Postgres, Store, StoreError, Transaction};
+use stanchion_store::idempotency::store_responses_postgres;
+use stanchion_store::postgres::{Connection, InTransaction as _, Pipeline, query, query_scalar};
+use stanchion_store::{Listener, Postgres, Store, StoreError, Transaction, Tx};
 
 use super::ending::needs_hint;
 use super::{
     Batch, Cancelled, Changed, Claim, CompletionReport, Filter, Heartbeat, Holder, JobStore,
-    LeaseStatus, MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER, Page, QueueDepth, Requeue, RescueRules,
-    RescueScope, Rescued, Retention, RunningAttempt, Sample, Scan, ScheduleRow, Summary,
-    Throughput, Verdict, names, queues_of, row,
+    KeyedResponses, LeaseStatus, MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER, Page, QueueDepth,
+    Requeue, RescueRules, RescueScope, Rescued, Retention, RunningAttempt, Sample, Scan,
+    ScheduleRow, Standing, Summary, Throughput, Verdict, hint_later, names, queues_of, row,
 };
 use crate::error::JobsError;
 use crate::model::{
-    Claimed, Enqueued, Fence, JobId, JobRow, Kind, NewJob, Priority, QueueName, Rate, RunAt,
-    Settlement, Worker,
+    Claimed, Enqueued, Fence, JobId, JobRow, Kind, NewJob, Priority, QueueName, Rate, Settlement,
+    Worker,
 };
 use convert::committed;
 use enqueue::Wait;
 use scan_ranges::{End, Index, Position, ScanRanges};
+use settle::Settled;
 
 const FIRE: &str = "UPDATE stanchion_jobs.schedules SET fired = $2 WHERE name = $1 AND fired < $2";
 const PUT_SCHEDULE: &str = include_str!("postgres/put_schedule.sql");
@@ -101,15 +104,40 @@ impl PostgresJobs {
         claim: &Claim,
         kinds: Option<&[Kind]>,
     ) -> Result<Option<Batch>, StoreError> {
-        let indexes = claim.quotas.iter().map(claim::queue_priority);
-        let indexes = indexes.map(Index::Waiting).collect();
         let run = |starts: Vec<Position>| {
             self.write("jobs_claim", async move |mut connection| {
-                let found = claim::claim(&mut connection, claim, kinds, &starts).await?;
-                Ok(found.unzip())
+                let statement = claim::statement(claim, kinds, &starts);
+                let rows = committed(statement.fetch_all(&mut connection).await)?;
+                Ok(claim::read(&rows, claim)?.unzip())
             })
         };
-        self.ranges.scan(indexes, run).await
+        self.ranges.scan(claim::indexes(claim), run).await
+    }
+
+    /// Completes jobs. If it has completed all of them, it claims others in the same commit.
+    async fn complete_and_claim(
+        &self,
+        reports: Vec<CompletionReport>,
+        claim: &Claim,
+        kinds: &[Kind],
+    ) -> Result<(Settled<RunningAttempt>, Option<Batch>), StoreError> {
+        let run = |starts: Vec<Position>| {
+            self.commit("jobs_settle", async move {
+                let count = reports.len();
+                let mut tx = self.postgres.begin().await?;
+                let completed = settle::complete(&mut tx, reports).await?;
+                if completed.results.len() < count {
+                    tx.commit().await?;
+                    return Ok(((completed, None), None));
+                }
+                let mut last = Pipeline::new();
+                let rows = last.add(claim::statement(claim, Some(kinds), &starts));
+                let rows = tx.commit_with(last).await?.all(rows)?;
+                let (batch, ends) = claim::read(&rows, claim)?.unzip();
+                Ok(((completed, batch), ends))
+            })
+        };
+        self.ranges.scan(claim::indexes(claim), run).await
     }
 
     /// Notifies the workers of these queues if there may be jobs to claim.
@@ -142,9 +170,11 @@ impl JobStore for PostgresJobs {
     }
 
     async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
-        let is_due = jobs.iter().any(|job| job.run_at == RunAt::Now);
+        let hint = hint_later(&self.store, &jobs);
         let enqueue = || async {
-            if jobs.iter().all(|job| job.concurrency.is_none())
+            if jobs
+                .iter()
+                .all(|job| job.concurrency.is_none() && job.after.is_empty())
                 && let Some((insert, enqueued)) = enqueue::without_unique_keys(&jobs)
             {
                 let connection = self.postgres.acquire_for_writes().await?;
@@ -170,7 +200,28 @@ impl JobStore for PostgresJobs {
                 result => break result?,
             }
         };
-        self.hint_if(is_due, queues_of(&jobs));
+        hint();
+        Ok(enqueued)
+    }
+
+    async fn enqueue_with_keys(
+        &self,
+        jobs: Vec<NewJob>,
+        responses: KeyedResponses,
+        keep: Duration,
+    ) -> Result<Vec<Enqueued>, StoreError> {
+        let hint = hint_later(&self.store, &jobs);
+        let enqueue = async {
+            let mut tx = self.postgres.begin().await?;
+            tx.defer(Tx::short_lock_timeout().into()).await?;
+            let enqueued = enqueue::enqueue_and_admit(&mut tx, &jobs, Wait::Usual).await?;
+            let store = store_responses_postgres(&responses(&enqueued), keep);
+            tx.defer(store.into()).await?;
+            tx.commit().await?;
+            Ok(enqueued)
+        };
+        let enqueued = self.commit("jobs_enqueue", enqueue).await?;
+        hint();
         Ok(enqueued)
     }
 
@@ -201,7 +252,7 @@ impl JobStore for PostgresJobs {
         let settle =
             async |mut connection: Connection| settle::settle(&mut connection, settlements).await;
         let settled = self.write("jobs_settle", settle).await?;
-        self.hint_if(needs_hint || settled.frees_slot, settled.queues);
+        self.hint_if(needs_hint || settled.needs_hint, settled.queues);
         Ok(settled.results)
     }
 
@@ -215,7 +266,7 @@ impl JobStore for PostgresJobs {
         };
         let settled = self.write("jobs_settle", settle).await?;
         let has_ended = settled.results.contains(&Some(Verdict::Held));
-        let is_needed = (needs_hint && has_ended) || settled.frees_slot;
+        let is_needed = (needs_hint && has_ended) || settled.needs_hint;
         self.hint_if(is_needed, settled.queues);
         Ok(settled.results)
     }
@@ -223,12 +274,17 @@ impl JobStore for PostgresJobs {
     async fn try_complete(
         &self,
         reports: Vec<CompletionReport>,
-    ) -> Result<Vec<RunningAttempt>, StoreError> {
-        let complete =
-            async |mut connection: Connection| settle::complete(&mut connection, reports).await;
-        let completed = self.write("jobs_settle", complete).await?;
-        self.hint_if(completed.frees_slot, completed.queues);
-        Ok(completed.results)
+        next: Option<(Claim, &[Kind])>,
+    ) -> Result<(Vec<RunningAttempt>, Option<Batch>), StoreError> {
+        let (completed, batch) = if let Some((claim, kinds)) = next {
+            self.complete_and_claim(reports, &claim, kinds).await?
+        } else {
+            let complete =
+                async |mut connection: Connection| settle::complete(&mut connection, reports).await;
+            (self.write("jobs_settle", complete).await?, None)
+        };
+        self.hint_if(completed.needs_hint, completed.queues);
+        Ok((completed.results, batch))
     }
 
     async fn depth(&self, count_to: u32) -> Result<Vec<QueueDepth>, StoreError> {
@@ -365,6 +421,26 @@ impl JobStore for PostgresJobs {
         Ok(requests)
     }
 
+    async fn resolve_dependencies(&self, limit: u32) -> Result<u64, StoreError> {
+        let name = "jobs_resolve_dependencies";
+        let is_any_due =
+            async |mut connection: Connection| dependencies::is_any_due(&mut connection).await;
+        if !self.read(name, is_any_due).await? {
+            return Ok(0);
+        }
+        let resolve = async {
+            let mut tx = self.postgres.begin_with_reads().await?;
+            let resolved = dependencies::resolve(&mut tx, limit).await?;
+            tx.commit().await?;
+            Ok(resolved)
+        };
+        let (checked, mut queues) = self.commit(name, resolve).await?;
+        // Other jobs may wait for those that were cancelled, and other servers have left theirs.
+        queues.insert(super::dependencies::HINT.to_owned());
+        self.hint_if(checked > 0, queues);
+        Ok(checked)
+    }
+
     async fn put_rate(&self, queue: QueueName, rate: Rate) -> Result<bool, StoreError> {
         let put = rates::put(&self.postgres, &queue, rate);
         let is_stored = self.commit("jobs_put_rate", put).await?;
@@ -454,15 +530,23 @@ impl JobStore for PostgresJobs {
     }
 
     async fn discard(&self, ids: Vec<JobId>) -> Result<Vec<JobId>, StoreError> {
-        self.write("jobs_discard", async |mut connection| {
-            settle::discard(&mut connection, &ids).await
-        })
-        .await
+        let discard =
+            async |mut connection: Connection| settle::discard(&mut connection, &ids).await;
+        let discarded = self.write("jobs_discard", discard).await?;
+        self.hint_all_if(!discarded.is_empty());
+        Ok(discarded)
     }
 
     async fn summaries(&self, scan: Scan) -> Result<Vec<Summary>, StoreError> {
         self.read("jobs_summaries", async |mut connection| {
             read::summaries(&mut connection, &scan).await
+        })
+        .await
+    }
+
+    async fn standings(&self, ids: Vec<JobId>) -> Result<Vec<Standing>, StoreError> {
+        self.read("jobs_standings", async |mut connection| {
+            read::standings(&mut connection, &ids).await
         })
         .await
     }

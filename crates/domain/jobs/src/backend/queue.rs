@@ -124,9 +124,11 @@ pub struct QueueDepth {
     pub retrying: u64,
     /// Dead letters, counted up to the limit of the call.
     pub dead: u64,
-    /// Jobs that are due but wait for a slot of their concurrency key, counted up to the limit of
-    /// the call.
+    /// Jobs that are due but wait for other jobs or for a slot of their concurrency key, counted up
+    /// to the limit of the call.
     pub blocked: u64,
+    /// Those of the blocked jobs that wait for other jobs.
+    pub dependent: u64,
     /// Longest wait among the blocked jobs, since they became due.
     pub oldest_blocked_age: Duration,
     /// Longest time for which one job has kept its slot while another waited for it. It stays short
@@ -153,6 +155,7 @@ impl QueueDepth {
             retrying: 0,
             dead: 0,
             blocked: 0,
+            dependent: 0,
             oldest_blocked_age: Duration::ZERO,
             blocking_age: Duration::ZERO,
             contended_slots: 0,

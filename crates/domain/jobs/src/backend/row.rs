@@ -9,7 +9,9 @@ use stanchion_store::{StoreError, StoredTime};
 
 use super::ending::Ending;
 use super::jitter;
-use super::job_store::{Rescued, RunningAttempt, Sample, ScheduleRow, Summary, Throughput};
+use super::job_store::{
+    Rescued, RunningAttempt, Sample, ScheduleRow, Standing, Summary, Throughput,
+};
 use super::requeue::DeadLetter;
 use crate::error::corrupt;
 use crate::model::{
@@ -170,6 +172,14 @@ impl<'r, R: Row> Columns<'r, R> {
         })
     }
 
+    /// Reads ids that are separated by spaces.
+    fn job_ids(&mut self) -> Result<Vec<JobId>, StoreError> {
+        let text = self.next::<Option<String>>()?.unwrap_or_default();
+        text.split_whitespace()
+            .map(|id| Uuid::parse_str(id).map(JobId).map_err(corrupt))
+            .collect()
+    }
+
     fn progress(&mut self) -> Result<Option<Progress>, StoreError> {
         let percent: Option<i16> = self.next()?;
         let message: Option<String> = self.next()?;
@@ -233,14 +243,16 @@ pub(super) fn job(row: &impl Row) -> Result<JobRow, StoreError> {
         message: columns.next()?,
         attempts: serde_json::from_str(columns.text()?).map_err(corrupt)?,
         producer: columns.next()?,
-        result: columns
-            .next::<Option<_>>()?
-            .map(Args::stored)
-            .map(JobResult),
+        result: columns.next::<Option<_>>()?.map(JobResult::from_stored),
         concurrency: columns.concurrency()?,
         blocked: columns.next()?,
         blocked_by: columns.optional_id()?.map(JobId),
+        waiting_for: columns.job_ids()?,
+        notify: columns.next()?,
     };
+    if job.blocked {
+        job.blocked_by = job.blocked_by.or(job.waiting_for.first().copied());
+    }
     let earlier = job.attempts.iter_mut().map(|attempt| &mut attempt.worker);
     earlier
         .chain(&mut job.worker)
@@ -259,6 +271,16 @@ pub(super) fn summary(row: &impl Row) -> Result<Summary, StoreError> {
         failures: columns.count()?,
         concurrency_key: columns.next()?,
         reason: columns.reason()?,
+    })
+}
+
+pub(super) fn standing(row: &impl Row) -> Result<Standing, StoreError> {
+    let mut columns = Columns::of(row);
+    Ok(Standing {
+        id: JobId(columns.id()?),
+        queue: columns.queue()?,
+        state: state(columns.text()?)?,
+        producer: columns.next()?,
     })
 }
 

@@ -1,5 +1,6 @@
 mod admission;
 mod claim;
+mod dependencies;
 mod enqueue;
 mod history;
 mod rates;
@@ -18,19 +19,20 @@ use std::time::Duration;
 use async_trait::async_trait;
 use rusqlite::{Connection, OptionalExtension as _};
 use stanchion_kernel::{Clock, Timestamp};
+use stanchion_store::idempotency::store_responses_sqlite;
 use stanchion_store::{Listener, Sqlite, Store, StoreError, Transaction};
 
 use super::ending::needs_hint;
 use super::{
-    Batch, Cancelled, Changed, Claim, Filter, Heartbeat, Holder, JobStore, LeaseStatus,
-    MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER, Page, QueueDepth, Requeue, RescueRules, RescueScope,
-    Rescued, Retention, RunningAttempt, Sample, Scan, ScheduleRow, Summary, Throughput, Verdict,
-    names, queues_of, row,
+    Batch, Cancelled, Changed, Claim, CompletionReport, Filter, Heartbeat, Holder, JobStore,
+    KeyedResponses, LeaseStatus, MAX_SCHEDULES, MAX_SCHEDULES_PER_PRODUCER, Page, QueueDepth,
+    Requeue, RescueRules, RescueScope, Rescued, Retention, RunningAttempt, Sample, Scan,
+    ScheduleRow, Standing, Summary, Throughput, Verdict, hint_later, names, queues_of, row,
 };
 use crate::error::JobsError;
 use crate::model::{
-    Claimed, Enqueued, Fence, JobId, JobRow, Kind, NewJob, Priority, QueueName, Rate, RunAt,
-    Settlement, Worker,
+    Claimed, Enqueued, Fence, JobId, JobRow, Kind, NewJob, Priority, QueueName, Rate, Settlement,
+    Worker,
 };
 
 const FIRE: &str =
@@ -103,12 +105,56 @@ impl JobStore for SqliteJobs {
     }
 
     async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
-        let is_due = jobs.iter().any(|job| job.run_at == RunAt::Now);
-        let queues = queues_of(&jobs);
+        let hint = hint_later(&self.store, &jobs);
         let enqueue = move |connection: &Connection, now| enqueue::enqueue(connection, now, &jobs);
         let enqueued = self.write("jobs_enqueue", enqueue).await?;
-        self.hint_if(is_due, queues);
+        hint();
         Ok(enqueued)
+    }
+
+    async fn enqueue_with_keys(
+        &self,
+        jobs: Vec<NewJob>,
+        responses: KeyedResponses,
+        keep: Duration,
+    ) -> Result<Vec<Enqueued>, StoreError> {
+        let hint = hint_later(&self.store, &jobs);
+        let enqueue = move |connection: &Connection, now| {
+            let enqueued = enqueue::enqueue(connection, now, &jobs)?;
+            store_responses_sqlite(connection, now, &responses(&enqueued), keep)?;
+            Ok(enqueued)
+        };
+        let enqueued = self.write("jobs_enqueue", enqueue).await?;
+        hint();
+        Ok(enqueued)
+    }
+
+    async fn try_claim(&self, claim: Claim, kinds: &[Kind]) -> Result<Option<Batch>, StoreError> {
+        let kinds = kinds.to_vec();
+        self.write("jobs_claim", move |connection, now| {
+            claim::try_claim(connection, now, &claim, &kinds)
+        })
+        .await
+    }
+
+    async fn try_complete(
+        &self,
+        reports: Vec<CompletionReport>,
+        next: Option<(Claim, &[Kind])>,
+    ) -> Result<(Vec<RunningAttempt>, Option<Batch>), StoreError> {
+        let next = next.map(|(claim, kinds)| (claim, kinds.to_vec()));
+        let complete = move |connection: &Connection, now| {
+            let count = reports.len();
+            let (attempts, effects) = settle::complete(connection, now, reports)?;
+            let batch = match next.filter(|_| attempts.len() == count) {
+                Some((claim, kinds)) => claim::try_claim(connection, now, &claim, &kinds)?,
+                None => None,
+            };
+            Ok((attempts, batch, effects))
+        };
+        let (attempts, batch, effects) = self.write("jobs_settle", complete).await?;
+        self.hint_if(effects.needs_hint, effects.queues);
+        Ok((attempts, batch))
     }
 
     async fn claim_batch(&self, claim: Claim) -> Result<Batch, StoreError> {
@@ -134,7 +180,7 @@ impl JobStore for SqliteJobs {
         let settle =
             move |connection: &Connection, now| settle::settle(connection, now, settlements);
         let (verdicts, effects) = self.write("jobs_settle", settle).await?;
-        self.hint_if(needs_hint || effects.has_admitted, effects.queues);
+        self.hint_if(needs_hint || effects.needs_hint, effects.queues);
         Ok(verdicts)
     }
 
@@ -262,6 +308,20 @@ impl JobStore for SqliteJobs {
         Ok(swept)
     }
 
+    async fn resolve_dependencies(&self, limit: u32) -> Result<u64, StoreError> {
+        let name = "jobs_resolve_dependencies";
+        if !self.sqlite.read(name, dependencies::is_any_due).await? {
+            return Ok(0);
+        }
+        let resolve =
+            move |connection: &Connection, now| dependencies::resolve(connection, now, limit);
+        let (checked, mut queues) = self.write(name, resolve).await?;
+        // Other jobs may wait for those that were cancelled.
+        queues.insert(super::dependencies::HINT.to_owned());
+        self.hint_if(checked > 0, queues);
+        Ok(checked)
+    }
+
     async fn put_rate(&self, queue: QueueName, rate: Rate) -> Result<bool, StoreError> {
         let queues = names([&queue]);
         let put = move |connection: &Connection, now| rates::put(connection, now, &queue, rate);
@@ -333,12 +393,19 @@ impl JobStore for SqliteJobs {
 
     async fn discard(&self, ids: Vec<JobId>) -> Result<Vec<JobId>, StoreError> {
         let discard = move |connection: &Connection, now| history::discard(connection, now, &ids);
-        self.write("jobs_discard", discard).await
+        let discarded = self.write("jobs_discard", discard).await?;
+        self.hint_all_if(!discarded.is_empty());
+        Ok(discarded)
     }
 
     async fn summaries(&self, scan: Scan) -> Result<Vec<Summary>, StoreError> {
         let read = move |connection: &Connection| read::summaries(connection, &scan);
         self.sqlite.read("jobs_summaries", read).await
+    }
+
+    async fn standings(&self, ids: Vec<JobId>) -> Result<Vec<Standing>, StoreError> {
+        let read = move |connection: &Connection| read::standings(connection, &ids);
+        self.sqlite.read("jobs_standings", read).await
     }
 
     async fn job(&self, id: JobId) -> Result<Option<JobRow>, StoreError> {

@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use super::{Subject, dead, kind, queue};
+use super::{LONG, Subject, dead, kind, priority, queue, retry};
 use crate::model::{
     Args, Backoff, Enqueued, InputHash, Jitter, NewJob, Outcome, Policy, Priority, Reason, RunAt,
     Traceparent, Unique, UniqueScope,
@@ -133,4 +133,42 @@ pub(super) fn scoped(subject: &Subject, args: &str, scope: UniqueScope) -> NewJo
         unique: Some(Unique { key, scope }),
         ..subject.work(args)
     }
+}
+
+pub(super) async fn a_duplicate_can_expedite_its_own_unstarted_job(subject: Subject) {
+    let job = |producer: &str, run_at, level, expedite| NewJob {
+        unique: Some(Unique {
+            key: [7; 32],
+            scope: UniqueScope::Unfinished,
+        }),
+        producer: Some(producer.to_owned()),
+        priority: priority(level),
+        run_at,
+        expedite,
+        ..subject.work("unique")
+    };
+    let id = subject
+        .enqueue_job(job("own", RunAt::After(LONG), 7, false))
+        .await;
+    let first = subject.job(id).await;
+    let without_effect = [
+        job("own", RunAt::Now, 0, false),
+        job("other", RunAt::Now, 0, true),
+        job("own", RunAt::After(2 * LONG), 9, true),
+    ];
+    subject.enqueue(without_effect.to_vec()).await;
+    assert_eq!(subject.job(id).await, first);
+
+    subject.enqueue(vec![job("own", RunAt::Now, 9, true)]).await;
+    // Claims of the new priority pass the job's position before it gets there.
+    subject.enqueue_one("later").await;
+    subject.attempt(Outcome::Completed(None)).await;
+    subject
+        .enqueue(vec![job("own", RunAt::After(LONG), 4, true)])
+        .await;
+    assert_eq!(subject.attempt(retry(LONG)).await.fence.job, id);
+
+    let retrying = subject.job(id).await;
+    subject.enqueue(vec![job("own", RunAt::Now, 0, true)]).await;
+    assert_eq!(subject.job(id).await, retrying);
 }

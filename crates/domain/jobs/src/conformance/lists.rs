@@ -135,6 +135,7 @@ pub(super) async fn the_depth_counts_waiting_running_and_parked_jobs(subject: Su
         retrying: 0,
         dead: u64::from(queue_name == "main"),
         blocked: 0,
+        dependent: 0,
         oldest_blocked_age: Duration::ZERO,
         blocking_age: Duration::ZERO,
         contended_slots: 0,

@@ -6,15 +6,14 @@ use serde::Serialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::value::{RawValue, to_raw_value};
 
-use super::{JobId, Kind};
+use super::{JobId, Kind, message};
 use crate::error::Invalid;
 
 /// Maximum size of a job's arguments in bytes. Put larger data into the object store and its key
 /// into the arguments.
 pub const MAX_ARGS_BYTES: usize = 64 * 1024;
-/// Maximum size of a job's result in bytes. It is low so that a request that completes 100 jobs
-/// stays small.
-pub const MAX_RESULT_BYTES: usize = 4 * 1024;
+/// Maximum size of a job's result in bytes.
+pub const MAX_RESULT_BYTES: usize = MAX_ARGS_BYTES;
 /// Maximum nesting of objects in a patch.
 const MAX_PATCH_DEPTH: u32 = 128;
 
@@ -97,7 +96,7 @@ impl Args {
 
 /// Result of a completed job: JSON text of at most [`MAX_RESULT_BYTES`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct JobResult(pub(crate) Args);
+pub struct JobResult(Result<Args, String>);
 
 impl JobResult {
     /// Serializes a value. A [`RawValue`] keeps all digits of its numbers.
@@ -107,14 +106,33 @@ impl JobResult {
     pub fn of(value: &impl Serialize) -> Result<Self, Invalid> {
         let json = to_raw_value(value).ok();
         let json = json.and_then(|json| Args::compact(&json).ok());
-        let json = json.filter(|json| json.0.len() <= MAX_RESULT_BYTES);
-        json.map(Self).ok_or(Invalid::Result)
+        json.map(|json| Self(Ok(json))).ok_or(Invalid::Result)
     }
 
-    /// Returns the JSON text.
+    /// Stands in for a result that the worker could not report. The reason becomes the job's
+    /// [message](crate::JobRow::message).
+    #[must_use]
+    pub fn dropped(why: &str) -> Self {
+        Self(Err(message(why)))
+    }
+
+    /// Wraps text from the database, which was checked before it was stored.
+    pub(crate) fn from_stored(text: String) -> Self {
+        Self(Ok(Args::stored(text)))
+    }
+
+    /// Returns the JSON text, which is `null` if the result was dropped.
     #[must_use]
     pub fn as_str(&self) -> &str {
-        self.0.as_str()
+        self.stored().unwrap_or("null")
+    }
+
+    pub(crate) fn stored(&self) -> Option<&str> {
+        self.0.as_ref().ok().map(Args::as_str)
+    }
+
+    pub(crate) fn why_dropped(&self) -> Option<&str> {
+        self.0.as_ref().err().map(String::as_str)
     }
 }
 

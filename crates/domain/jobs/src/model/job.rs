@@ -1,3 +1,4 @@
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use sha2::{Digest as _, Sha256};
@@ -10,8 +11,11 @@ use super::{
 use crate::error::Invalid;
 use crate::states::State;
 
-/// A job to enqueue. The types of its fields guarantee valid values, except for `policy` and
-/// `run_at`, which [`NewJob::check`] validates.
+/// Maximum number of jobs that one job can wait for.
+pub const MAX_AFTER: usize = 1000;
+
+/// A job to enqueue. The types of its fields guarantee valid values, except for `policy`, `run_at`
+/// and `after`, which [`NewJob::check`] validates.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewJob {
     /// Id of the job, for example from [`Jobs::next_id`](crate::Jobs::next_id). If you do not know
@@ -33,6 +37,16 @@ pub struct NewJob {
     pub policy: Policy,
     /// Unique key; `None` allows duplicates.
     pub unique: Option<Unique>,
+    /// Whether a duplicate gives its earlier start and its more urgent priority to the job that has
+    /// its unique key. That job must have the same producer, and must never have started.
+    pub expedite: bool,
+    /// Stored jobs that must complete before this one starts. A dead letter keeps it blocked. It is
+    /// cancelled if one of them is cancelled, discarded, or no longer stored, so leave out those
+    /// that have completed and may be deleted at any moment.
+    pub after: Vec<JobId>,
+    /// Whether the change feed announces the job's [completion](crate::COMPLETED_TOPIC) or
+    /// [cancellation](crate::CANCELLED_TOPIC).
+    pub notify: bool,
     /// Limits how many jobs with the same key run at once; `None` for no limit.
     pub concurrency: Option<Concurrency>,
     /// Trace context of the producer.
@@ -58,6 +72,9 @@ impl NewJob {
             run_at: RunAt::Now,
             policy: Policy::default(),
             unique: None,
+            expedite: false,
+            after: Vec::new(),
+            notify: false,
             concurrency: None,
             traceparent: None,
             published_at: None,
@@ -76,10 +93,10 @@ impl NewJob {
         copy
     }
 
-    /// Checks the bounds of `policy` and `run_at`.
+    /// Checks the bounds of `policy`, `run_at` and `after`.
     ///
     /// # Errors
-    /// [`Invalid::Policy`], [`Invalid::RunAt`].
+    /// [`Invalid::Policy`], [`Invalid::RunAt`], [`Invalid::After`].
     pub fn check(&self) -> Result<(), Invalid> {
         let is_valid = match self.run_at {
             RunAt::Now => true,
@@ -89,7 +106,17 @@ impl NewJob {
         if !is_valid {
             return Err(Invalid::RunAt);
         }
+        let is_dependent_and_unique = !self.after.is_empty() && self.unique.is_some();
+        if self.after.len() > MAX_AFTER || is_dependent_and_unique || self.after.contains(&self.id)
+        {
+            return Err(Invalid::After);
+        }
         self.policy.check()
+    }
+
+    /// Returns each job of `after` once.
+    pub(crate) fn awaited(&self) -> BTreeSet<JobId> {
+        self.after.iter().copied().collect()
     }
 }
 
@@ -271,7 +298,7 @@ pub struct JobRow {
     pub finished_at: Option<Timestamp>,
     /// Reason why the job is dead or cancelled.
     pub reason: Option<Reason>,
-    /// Message that belongs to `reason`.
+    /// Message that belongs to `reason`. A completed job has one if its result was dropped.
     pub message: Option<String>,
     /// Attempts that did not complete the job, the oldest first; at most
     /// [`super::MAX_ATTEMPTS_KEPT`].
@@ -282,15 +309,31 @@ pub struct JobRow {
     pub result: Option<JobResult>,
     /// See [`NewJob::concurrency`].
     pub concurrency: Option<Concurrency>,
-    /// Whether the job is due, but waits for a slot of its concurrency key.
+    /// Whether the job is due, but waits for other jobs or for a slot of its concurrency key.
     pub blocked: bool,
-    /// For a blocked job, the oldest job that holds a slot of its concurrency key. It can briefly
-    /// be `None` while all slots are free and the job waits for the next
-    /// [sweep](crate::JobStore::sweep).
+    /// For a blocked job, the first job that it is waiting for, or else the oldest job that holds a
+    /// slot of its concurrency key. It can briefly be `None` before the job is unblocked.
     pub blocked_by: Option<JobId>,
+    /// Those jobs of [`NewJob::after`] that have not completed, dead letters first. It is empty
+    /// once this job has ended.
+    pub waiting_for: Vec<JobId>,
+    /// See [`NewJob::notify`].
+    pub notify: bool,
 }
 
 impl JobRow {
+    /// Returns the time since which the job has been blocked, if it is.
+    #[must_use]
+    pub fn blocked_since(&self) -> Option<Timestamp> {
+        self.blocked.then_some(self.run_at)
+    }
+
+    /// Whether the job has completed, but its worker could not report the result.
+    #[must_use]
+    pub fn is_result_dropped(&self) -> bool {
+        self.state == State::Completed && self.message.is_some()
+    }
+
     /// Returns the reason of the job's end, or otherwise that of its last unsuccessful attempt.
     #[must_use]
     pub fn last_reason(&self) -> Option<Reason> {

@@ -131,17 +131,12 @@ async fn end_all(parts: Parts, ends: Vec<Report>) -> Vec<Settled> {
     let Some(completions) = ends.iter().map(completion).collect() else {
         return decide_and_settle(&parts, &ends).await;
     };
-    let attempts = match parts.job_store.try_complete(completions).await {
-        Ok(attempts) => attempts,
+    let attempts = match parts.job_store.try_complete(completions, None).await {
+        Ok((attempts, _)) => attempts,
         Err(error) if ends.len() > 1 && is_rejection(&error) => Vec::new(),
         Err(error) => return vec![Err(error); ends.len()],
     };
-    let now = parts.clock.now();
-    let mut completed = HashSet::new();
-    for attempt in attempts {
-        observe_end(&attempt, &Outcome::Completed(None), now);
-        completed.insert(attempt.fence);
-    }
+    let mut completed = observe_completed(&attempts, parts.clock.now());
     let mut results = vec![Ok(Some(Verdict::Held)); ends.len()];
     let (places, skipped): (Vec<usize>, Vec<Report>) = ends
         .into_iter()
@@ -211,6 +206,14 @@ async fn decide_and_settle(parts: &Parts, ends: &[Report]) -> Vec<Settled> {
         verdict.flatten().unwrap_or(Ok(Some(Verdict::Lost)))
     };
     ends.iter().map(verdict).collect()
+}
+
+/// Counts completed attempts, and returns their fences.
+pub(super) fn observe_completed(attempts: &[RunningAttempt], now: Timestamp) -> HashSet<Fence> {
+    for attempt in attempts {
+        observe_end(attempt, &Outcome::Completed(None), now);
+    }
+    attempts.iter().map(|attempt| attempt.fence).collect()
 }
 
 fn observe_end(attempt: &RunningAttempt, outcome: &Outcome, now: Timestamp) {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use stanchion_store::StoreError;
 
 use super::shared::Shared;
-use crate::backend::QueueDepth;
+use crate::backend::{QueueDepth, dependents_hint};
 use crate::jobs::Jobs;
 use crate::model::Kind;
 use crate::observe::{self, QueueGauges, log_failure};
@@ -34,6 +34,7 @@ pub(super) async fn run(shared: &Shared, schedules: Vec<Schedule>) {
         clean_up(shared),
         requeue_skipped(shared),
         sweep(shared),
+        resolve_dependencies(shared),
         run_schedules(shared, schedules),
         measure(shared)
     );
@@ -88,6 +89,22 @@ async fn sweep(shared: &Shared) {
             None => shared.config().scan,
         };
         tokio::time::sleep(pause).await;
+    }
+}
+
+/// Unblocks or cancels the jobs whose awaited jobs have ended. A call that finds work sends a hint,
+/// which starts the next call.
+async fn resolve_dependencies(shared: &Shared) {
+    let mut hints = shared.job_store().listen(&dependents_hint());
+    loop {
+        let began = shared.now();
+        log_failure(
+            "admit",
+            shared.job_store().resolve_dependencies(BATCH).await,
+        );
+        // The ends of a busy queue share a call.
+        tokio::time::sleep((shared.now() - began).min(shared.config().poll)).await;
+        hints.wait(shared.config().poll).await;
     }
 }
 

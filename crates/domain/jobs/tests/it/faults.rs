@@ -84,6 +84,7 @@ async fn check(setup: Setup, producer: Arc<Producer>, faults: &[Fault], default:
     assert!(history.is_conclusive(), "the faults had no effect");
     limits::check_keys(&rows);
     limits::check_rate(&rows);
+    producer.check_dependencies(&rows);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

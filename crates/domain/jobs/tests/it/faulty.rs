@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use stanchion_jobs::backend::{
-    Batch, Cancelled, Changed, Claim, Filter, Heartbeat, Holder, JobStore, LeaseStatus, Page,
-    QueueDepth, Requeue, RescueRules, RescueScope, Rescued, Retention, RunningAttempt, Sample,
-    Scan, ScheduleRow, Summary, Throughput, Verdict,
+    Batch, Cancelled, Changed, Claim, Filter, Heartbeat, Holder, JobStore, KeyedResponses,
+    LeaseStatus, Page, QueueDepth, Requeue, RescueRules, RescueScope, Rescued, Retention,
+    RunningAttempt, Sample, Scan, ScheduleRow, Standing, Summary, Throughput, Verdict,
 };
 use stanchion_jobs::{
     Claimed, Enqueued, Fence, JobId, JobRow, JobsError, Kind, NewJob, Priority, QueueName, Rate,
@@ -156,6 +156,9 @@ macro_rules! job_store {
 
 job_store! {
     enqueue(jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError>;
+    enqueue_with_keys(jobs: Vec<NewJob>, responses: KeyedResponses, keep: Duration) -> Result<Vec<Enqueued>, StoreError>;
+    resolve_dependencies(limit: u32) -> Result<u64, StoreError>;
+    standings(ids: Vec<JobId>) -> Result<Vec<Standing>, StoreError>;
     depth(count_to: u32) -> Result<Vec<QueueDepth>, StoreError>;
     start(fences: Vec<Fence>) -> Result<Vec<Verdict>, StoreError>;
     running(fences: Vec<Fence>) -> Result<Vec<RunningAttempt>, StoreError>;

@@ -6,6 +6,7 @@ pub(crate) mod complete;
 pub(crate) mod complete_many;
 pub(crate) mod discard;
 pub(crate) mod enqueue;
+pub(crate) mod enqueue_batch;
 pub(crate) mod enqueue_many;
 pub(crate) mod fail;
 mod fence;

@@ -10,6 +10,7 @@ INSERT INTO stanchion_jobs_suspects (input, crashes, last_at_us) VALUES (randomb
 INSERT INTO stanchion_web_people (id, name, email, role, password_hash, created_at_us)
 VALUES (randomblob(16), 'Zoë', 'zoe@shop.example', 'owner', 'hash', unixepoch() * 1000000);
 INSERT INTO stanchion_jobs_admission_requests (queue, key, due_at_us) VALUES ('erp', 'Nº 7', 4102444800000000);
+INSERT INTO stanchion_jobs_dependencies (awaited, job, due_at_us) VALUES (randomblob(16), randomblob(16), 4102444800000000);
 INSERT INTO stanchion_jobs_rates (queue, tokens, period_us, burst, interval_us, full_at_us) VALUES ('erp', 2, 1000000, 3, 500000, 1);
 INSERT INTO stanchion_jobs_uniques (key, job) VALUES (randomblob(32), randomblob(16));
 INSERT INTO stanchion_store_idempotency (caller, route, key, fingerprint, status, headers, body, expires_at_us)
@@ -17,7 +18,7 @@ VALUES ('till', 'sell', '1', randomblob(32), 201, '{}', x'00ff', 410244480000000
 INSERT INTO stanchion_events_webhooks (name, state, holder, fence, lease_ends_at_us) VALUES ('shop', '{}', 'serve', 7, 1000001);
 INSERT INTO stanchion_events_failed_events (name, event_id, event_type, subject, body, error, retries, failed_at_us, retry_at_us)
 VALUES ('shop', '0f-7', 'stock.out', 'LAMP', '{}', 'the endpoint responded with 400', 3, unixepoch() * 1000000, 4102444800000000);
-UPDATE stanchion_jobs_history SET producer = 'token:reports', result = '{"title":"Übersicht \u0000"}';
+UPDATE stanchion_jobs_history SET notify = 1, producer = 'token:reports', result = '{"title":"Übersicht \u0000"}';
 UPDATE stanchion_stock_locations SET imported_name = 'Berlin Store' WHERE code = 'berlin';
 INSERT INTO stanchion_stock_opening_balances (sku, location, on_hand, reserved, version, moved_at_us)
 SELECT sku, 'default', on_hand_delta, 0, version, at_us FROM stanchion_stock_stock_movements WHERE sku = 'LAMP' AND version = 1;

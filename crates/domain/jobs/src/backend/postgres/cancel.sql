@@ -17,17 +17,19 @@ WITH given AS MATERIALIZED (
         id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
         backoff_cap_us, jitter, attempt, failures, lost_leases, alone, percent, progress, traceparent, unique_key,
         unique_scope, worker, created_at, run_at, started_at, finished_at, reason, message, attempts, producer,
-        concurrency_key, concurrency_max
+        concurrency_key, concurrency_max, notify
     )
     SELECT id, queue, kind, priority, 'cancelled', args, input, max_attempts, max_lost_leases, timeout_us,
         backoff_base_us, backoff_cap_us, jitter, attempt, failures, lost_leases, alone, percent, progress, traceparent,
-        unique_key, unique_scope, worker, created_at, run_at, started_at, clock_timestamp(), 'cancelled', NULL, attempts,
-        producer, concurrency_key, concurrency_max
+        unique_key, unique_scope, worker, created_at, run_at, started_at, clock_timestamp(), 'cancelled', :message::text, attempts,
+        producer, concurrency_key, concurrency_max, notify
     FROM ended
 ), freed AS (
     DELETE FROM stanchion_jobs.uniques AS u USING ended AS e
     WHERE e.unique_scope < :kept_scope AND u.key = ANY (ARRAY[e.unique_key::bytea]) AND u.job IS NOT DISTINCT FROM e.id
 ), requested AS (
     UPDATE stanchion_jobs.jobs AS j SET cancel_requested = true FROM given AS g WHERE j.id = ANY (ARRAY[g.id]) AND g.is_held
+), announced AS MATERIALIZED (
+    SELECT count(stanchion_jobs.announce(id, 'cancelled', attempt, queue, producer, notify)) FROM ended
 )
-SELECT id, is_held FROM given
+SELECT id, is_held FROM given CROSS JOIN announced

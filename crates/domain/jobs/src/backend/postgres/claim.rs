@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
-use stanchion_store::postgres::{Executor, PgRow, query, query_scalar};
+use stanchion_store::postgres::{Executor, PgQuery, PgRow, query, query_scalar};
 use time::OffsetDateTime;
 
 use super::convert::{committed, level};
@@ -25,20 +25,19 @@ pub(super) const RENEW: &str = include_str!("renew.sql");
 pub(super) const HOLD: &str = include_str!("hold.sql");
 pub(super) const REQUEUE_SKIPPED: &str = include_str!("requeue_skipped.sql");
 
-pub(super) fn queue_priority(quota: &Quota) -> QueuePriority {
+fn queue_priority(quota: &Quota) -> QueuePriority {
     (quota.queue.clone(), quota.priority)
 }
 
-/// Claims jobs from one position for each quota. Returns the ends of the scans, too.
-///
-/// With `kinds`, it returns `None` instead if the queues have a due suspect or a parked job of one
-/// of them.
-pub(super) async fn claim(
-    connection: &mut dyn Executor,
-    claim: &Claim,
-    kinds: Option<&[Kind]>,
-    starts: &[Position],
-) -> Result<Option<(Batch, Vec<End>)>, StoreError> {
+/// Returns the indexes that a claim scans.
+pub(super) fn indexes(claim: &Claim) -> Vec<Index> {
+    let queues = claim.quotas.iter().map(queue_priority);
+    queues.map(Index::Waiting).collect()
+}
+
+/// Returns the statement that claims jobs from one position for each quota. With `kinds`, it gives
+/// way if the queues have a due suspect or a parked job of one of them.
+pub(super) fn statement(claim: &Claim, kinds: Option<&[Kind]>, starts: &[Position]) -> PgQuery {
     let quotas = &claim.quotas;
     let queues: Vec<&str> = quotas.iter().map(|quota| quota.queue.as_str()).collect();
     let levels: Vec<i16> = quotas.iter().map(|quota| level(quota.priority)).collect();
@@ -46,7 +45,7 @@ pub(super) async fn claim(
     let (times, ids) = position_columns(starts.iter());
     let kinds: Option<Vec<&str>> = kinds.map(|kinds| kinds.iter().map(Kind::as_str).collect());
     let holder = &claim.holder;
-    let query = query(CLAIM)
+    query(CLAIM)
         .bind(queues)
         .bind(levels)
         .bind(jobs)
@@ -57,15 +56,18 @@ pub(super) async fn claim(
         .bind(micros(holder.lease_for))
         .bind(claim.starts)
         .bind(i64::from(claim.max_jobs))
-        .bind(kinds);
-    let rows = committed(query.fetch_all(connection).await)?;
+        .bind(kinds)
+}
+
+/// Reads the result of [`statement`] with the ends of its scans; `None` if it has given way.
+pub(super) fn read(rows: &[PgRow], claim: &Claim) -> Result<Option<(Batch, Vec<End>)>, StoreError> {
     if let Some(row) = rows.first()
         && row.try_get("gives_way")?
     {
         return Ok(None);
     }
-    let found = Found::read(&rows, claim)?;
-    let ends = quotas.iter().filter_map(|quota| found.end(quota));
+    let found = Found::read(rows, claim)?;
+    let ends = claim.quotas.iter().filter_map(|quota| found.end(quota));
     let ends = ends.collect();
     let batch = Batch {
         jobs: found.jobs,

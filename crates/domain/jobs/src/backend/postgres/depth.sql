@@ -99,13 +99,14 @@ CROSS JOIN LATERAL (
     ) AS first
 ) AS later
 UNION ALL
--- Jobs without a slot count as scheduled until they are due.
+-- Blocked jobs count as scheduled until they are due.
 SELECT wait_list.state, q.queue, q.priority, count(*), (extract(epoch FROM statement_timestamp() - min(wait_list.since)) * 1000000)::bigint,
     NULL, statement_timestamp()
 FROM blocked_priorities AS q
 CROSS JOIN LATERAL (
     (
-        SELECT 'blocked' AS state, j.run_at AS since FROM stanchion_jobs.jobs AS j
+        SELECT CASE WHEN j.is_dependent THEN 'dependent' ELSE 'blocked' END AS state, j.run_at AS since
+        FROM stanchion_jobs.jobs AS j
         WHERE j.state = 'blocked' AND j.priority >= 0 AND j.queue = q.queue AND j.priority = q.priority
             AND j.run_at <= statement_timestamp()
         ORDER BY j.run_at
@@ -135,7 +136,7 @@ CROSS JOIN LATERAL (
 ) AS holder
 CROSS JOIN LATERAL (
     SELECT j.run_at AS since FROM stanchion_jobs.jobs AS j
-    WHERE j.queue = q.queue AND j.concurrency_key = holder.concurrency_key AND j.state = 'blocked'
+    WHERE j.queue = q.queue AND j.concurrency_key = holder.concurrency_key AND j.state = 'blocked' AND NOT j.is_dependent
     ORDER BY j.run_at
     LIMIT 1
 ) AS first
@@ -147,7 +148,7 @@ SELECT 'blocking', q.queue, holder.priority, 0,
     (extract(epoch FROM statement_timestamp() - min(greatest(holder.since, oldest.since))) * 1000000)::bigint, NULL, statement_timestamp()
 FROM blocked_priorities AS q
 CROSS JOIN LATERAL (
-    SELECT j.concurrency_key, j.run_at AS since FROM stanchion_jobs.jobs AS j
+    SELECT j.concurrency_key, j.run_at AS since, j.is_dependent FROM stanchion_jobs.jobs AS j
     WHERE j.state = 'blocked' AND j.priority >= 0 AND j.queue = q.queue AND j.priority = q.priority
         AND j.run_at <= statement_timestamp()
     ORDER BY j.run_at
@@ -155,7 +156,7 @@ CROSS JOIN LATERAL (
 ) AS oldest
 CROSS JOIN LATERAL (
     SELECT j.priority, j.concurrency_since AS since FROM stanchion_jobs.jobs AS j
-    WHERE j.queue = q.queue AND j.concurrency_key = oldest.concurrency_key AND j.state <> 'blocked'
+    WHERE j.queue = q.queue AND j.concurrency_key = oldest.concurrency_key AND j.state <> 'blocked' AND NOT oldest.is_dependent
     ORDER BY j.concurrency_since
     LIMIT 1
 ) AS holder

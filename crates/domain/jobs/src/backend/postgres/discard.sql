@@ -11,9 +11,11 @@ WITH given AS MATERIALIZED (
     UPDATE stanchion_jobs.history AS h SET state = 'cancelled', finished_at = clock_timestamp()
     FROM given AS g
     WHERE h.id = ANY (ARRAY[g.id]) AND g.state = 'dead'
-    RETURNING h.id, h.unique_key, h.unique_scope
+    RETURNING h.id, h.unique_key, h.unique_scope, h.attempt, h.queue, h.producer, h.notify
 ), freed AS (
     DELETE FROM stanchion_jobs.uniques AS u USING discarded AS d
     WHERE d.unique_scope < $2 AND u.key = ANY (ARRAY[d.unique_key::bytea]) AND u.job IS NOT DISTINCT FROM d.id
+), announced AS MATERIALIZED (
+    SELECT count(stanchion_jobs.announce(id, 'cancelled', attempt, queue, producer, notify)) FROM discarded
 )
-SELECT id FROM discarded
+SELECT id FROM discarded CROSS JOIN announced

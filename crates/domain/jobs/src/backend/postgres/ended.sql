@@ -3,7 +3,8 @@
 SELECT id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, attempt, failures, lost_leases, alone, false AS cancel_requested, percent, progress,
     traceparent, worker, created_at, run_at, started_at, NULL::timestamptz AS leased_until, finished_at, reason, message,
-    attempts::text AS attempts, producer, result, concurrency_key, concurrency_max, false AS blocked, NULL::uuid AS blocked_by
+    attempts::text AS attempts, producer, result, concurrency_key, concurrency_max, false AS blocked, NULL::uuid AS blocked_by,
+    NULL::text AS waiting_for, notify
 FROM stanchion_jobs.history
 WHERE true
     AND id = :id --? id

@@ -3,7 +3,10 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::postgres::{Executor, InTransaction, PgQuery, PgRow, query};
 use stanchion_store::{Barrier, Statement, StoreError};
+use time::OffsetDateTime;
 
+use super::convert::level;
+use super::dependencies;
 use crate::backend::{jitter, micros};
 use crate::error::corrupt;
 use crate::model::{Enqueued, JobId, NewJob, RunAt, UniqueScope};
@@ -14,7 +17,8 @@ pub(super) static ENQUEUE_UNIQUE: Statement =
         .with_placeholders(|_| vec![("{enqueue}", ENQUEUE.to_owned())]);
 pub(super) const OWNERS: &str =
     "SELECT key, job FROM stanchion_jobs.uniques WHERE key = ANY ($1::bytea[])";
-const ADMIT: &str = "SELECT stanchion_jobs.admit($1, $2)";
+pub(super) const EXPEDITE: &str = include_str!("expedite.sql");
+pub(super) const ADMIT: &str = "SELECT stanchion_jobs.admit($1, $2)";
 const REQUEST_ADMISSION: &str = "INSERT INTO stanchion_jobs.admission_requests (queue, key) SELECT * FROM unnest($1::text[], $2::text[])";
 
 /// Maximum number of attempts to get a unique key that its owner frees at the same time.
@@ -78,6 +82,7 @@ async fn enqueue(
     jobs: &[NewJob],
     wait: Wait,
 ) -> Result<Vec<Enqueued>, StoreError> {
+    dependencies::add(tx, jobs).await?;
     if let Some((insert, results)) = without_unique_keys(jobs) {
         tx.defer(insert.into()).await?;
         return Ok(results);
@@ -102,12 +107,38 @@ async fn enqueue(
         if left.is_empty() {
             let result = |job: &NewJob| results.get(&job.id).copied();
             let results: Option<Vec<Enqueued>> = jobs.iter().map(result).collect();
-            return results.ok_or_else(|| corrupt("a job was enqueued without a result"));
+            let results = results.ok_or_else(|| corrupt("a job was enqueued without a result"))?;
+            expedite(tx, jobs, &results).await?;
+            return Ok(results);
         }
     }
     Err(StoreError::Conflict(
         "a unique key was taken and freed repeatedly".to_owned(),
     ))
+}
+
+/// Expedites the owners of unique keys whose duplicates ask for that.
+async fn expedite(
+    tx: &mut dyn InTransaction,
+    jobs: &[NewJob],
+    results: &[Enqueued],
+) -> Result<(), StoreError> {
+    let (jobs, owners): (Vec<&NewJob>, Vec<Uuid>) = jobs
+        .iter()
+        .zip(results)
+        .filter(|(job, result)| job.expedite && result.id() != job.id)
+        .map(|(job, result)| (job, result.id().0))
+        .unzip();
+    if !jobs.is_empty() {
+        let expedite = query(EXPEDITE)
+            .bind(owners)
+            .bind(all(&jobs, |job| job.producer.clone()))
+            .bind(all(&jobs, |job| level(job.priority)))
+            .bind(all(&jobs, start_time))
+            .bind(all(&jobs, delay_us));
+        tx.defer(expedite.into()).await?;
+    }
+    Ok(())
 }
 
 /// Enqueues jobs in a transaction that has other changes too.
@@ -161,14 +192,8 @@ fn bind(sql: &'static str, jobs: &[&NewJob]) -> PgQuery {
         .bind(all(jobs, |job| i16::from(job.priority.level())))
         .bind(all(jobs, |job| job.args.as_str().to_owned()))
         .bind(all(jobs, |job| job.input.0))
-        .bind(all(jobs, |job| match job.run_at {
-            RunAt::At(at) => Some(at.to_datetime()),
-            RunAt::Now | RunAt::After(_) => None,
-        }))
-        .bind(all(jobs, |job| match job.run_at {
-            RunAt::After(delay) => Some(micros(delay)),
-            RunAt::Now | RunAt::At(_) => None,
-        }))
+        .bind(all(jobs, start_time))
+        .bind(all(jobs, delay_us))
         .bind(all(jobs, |job| i32::from(job.policy.max_attempts)))
         .bind(all(jobs, |job| i32::from(job.policy.max_lost_leases)))
         .bind(all(jobs, |job| micros(job.policy.timeout)))
@@ -193,6 +218,22 @@ fn bind(sql: &'static str, jobs: &[&NewJob]) -> PgQuery {
         .bind(all(jobs, |job| {
             job.concurrency.as_ref().map(|limit| i32::from(limit.max()))
         }))
+        .bind(all(jobs, |job| job.notify))
+        .bind(all(jobs, |job| !job.after.is_empty()))
+}
+
+fn start_time(job: &NewJob) -> Option<OffsetDateTime> {
+    match job.run_at {
+        RunAt::At(at) => Some(at.to_datetime()),
+        RunAt::Now | RunAt::After(_) => None,
+    }
+}
+
+fn delay_us(job: &NewJob) -> Option<i64> {
+    match job.run_at {
+        RunAt::After(delay) => Some(micros(delay)),
+        RunAt::Now | RunAt::At(_) => None,
+    }
 }
 
 fn all<C>(jobs: &[&NewJob], of: impl Fn(&NewJob) -> C) -> Vec<C> {

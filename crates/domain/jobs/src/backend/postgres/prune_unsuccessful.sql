@@ -9,8 +9,11 @@ WITH pruned AS (
         LIMIT $2
         FOR UPDATE SKIP LOCKED
     ))
-    RETURNING id, unique_key
+    RETURNING id, unique_key, state
 ), freed AS (
     DELETE FROM stanchion_jobs.uniques AS u USING pruned AS p WHERE u.key = ANY (ARRAY[p.unique_key::bytea]) AND u.job IS NOT DISTINCT FROM p.id
+), announced AS MATERIALIZED (
+    -- Only the jobs that wait for an expired dead letter are told.
+    SELECT count(stanchion_jobs.announce(id, NULL, NULL, NULL, NULL, false)) FROM pruned WHERE state = 'dead'
 )
-SELECT count(*) FROM pruned
+SELECT (SELECT count(*) FROM pruned) FROM announced

@@ -5,7 +5,9 @@ use stanchion_store::{Rendered, Statement, StoreError};
 use super::claim::columns;
 use super::convert::uuids;
 use crate::backend::page::{Search, paged};
-use crate::backend::{Filter, Page, Range, RunningAttempt, Sample, Scan, Summary, Throughput, row};
+use crate::backend::{
+    Filter, Page, Range, RunningAttempt, Sample, Scan, Standing, Summary, Throughput, row,
+};
 use crate::error::corrupt;
 use crate::model::{ConcurrencyKey, Fence, JobId, JobRow, QueueName, Reason, Worker};
 use crate::states::State;
@@ -25,6 +27,10 @@ pub(super) const DEAD_BY_ID: &str =
 pub(super) const DEAD_AFTER: &str =
     "SELECT id, queue, kind, state, input, failures, concurrency_key, reason
     FROM stanchion_jobs.history WHERE state = 'dead' AND id > $1 ORDER BY id LIMIT $2";
+pub(super) const STANDINGS: &str =
+    "SELECT id, queue, state::text, producer FROM stanchion_jobs.jobs WHERE id = ANY ((SELECT $1::uuid[])::uuid[])
+    UNION ALL
+    SELECT id, queue, state::text, producer FROM stanchion_jobs.history WHERE id = ANY ((SELECT $1::uuid[])::uuid[])";
 pub(super) const RECENT: &str = include_str!("recent.sql");
 pub(super) const THROUGHPUT: &str = include_str!("throughput.sql");
 pub(super) const HOLDERS: &str = include_str!("holders.sql");
@@ -112,6 +118,15 @@ pub(super) async fn summaries(
     };
     let rows = query.fetch_all(connection).await?;
     rows.iter().map(row::summary).collect()
+}
+
+pub(super) async fn standings(
+    connection: &mut dyn Executor,
+    ids: &[JobId],
+) -> Result<Vec<Standing>, StoreError> {
+    let query = query(STANDINGS).bind(uuids(ids));
+    let rows = query.fetch_all(connection).await?;
+    rows.iter().map(row::standing).collect()
 }
 
 pub(super) async fn recent(

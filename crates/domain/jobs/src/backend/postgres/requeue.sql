@@ -12,12 +12,12 @@ WITH given AS (
     INSERT INTO stanchion_jobs.jobs (
         id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
         backoff_cap_us, jitter, attempt, alone, traceparent, unique_key, unique_scope, worker, created_at, run_at, attempts, producer,
-        concurrency_key, concurrency_max
+        concurrency_key, concurrency_max, notify
     )
     SELECT id, queue, kind, priority, CASE WHEN concurrency_key IS NULL THEN 'waiting' ELSE 'blocked' END,
         new_args, new_input, max_attempts, max_lost_leases, timeout_us,
         backoff_base_us, backoff_cap_us, jitter, attempt, reason = 'poison', traceparent, unique_key, unique_scope, worker,
-        created_at, statement_timestamp(), attempts, producer, concurrency_key, concurrency_max
+        created_at, statement_timestamp(), attempts, producer, concurrency_key, concurrency_max, notify
     FROM revived
 ), requested AS (
     INSERT INTO stanchion_jobs.admission_requests (queue, key)

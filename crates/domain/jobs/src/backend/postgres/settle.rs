@@ -13,7 +13,7 @@ use super::convert::{committed, uuids};
 use crate::backend::ending::{Ending, POSTPONE, by_fence, is_rejection, kept_scope, verdicts};
 use crate::backend::{
     Cancelled, CompletionReport, Heartbeat, RescueRules, RescueScope, Rescued, RunningAttempt,
-    Verdict, micros, row,
+    Verdict, dependencies, micros, row,
 };
 use crate::model::{Fence, JobId, JobResult, Kind, QueueName, Reason, Settlement};
 use crate::states::State;
@@ -40,9 +40,9 @@ const CANCEL_ATTEMPTS: usize = 10;
 /// Results of a call that ends attempts.
 pub(super) struct Settled<T> {
     pub(super) results: Vec<T>,
-    /// Whether a job with a concurrency key has ended, so that the next one may be ready.
-    pub(super) frees_slot: bool,
-    /// Names of the jobs' queues.
+    /// Whether a slot of a concurrency key was freed, or an end was announced.
+    pub(super) needs_hint: bool,
+    /// Names for that hint.
     pub(super) queues: BTreeSet<String>,
 }
 
@@ -51,18 +51,22 @@ impl<T> Settled<T> {
         rows: &[PgRow],
         result: impl Fn(&PgRow) -> Result<T, StoreError>,
     ) -> Result<Self, StoreError> {
-        let mut frees_slot = false;
+        let mut needs_hint = false;
         let mut queues = BTreeSet::new();
         let mut results = Vec::with_capacity(rows.len());
         for row in rows {
             let is_freed: bool = row.try_get("frees_slot")?;
-            frees_slot |= is_freed;
+            let is_announced: bool = row.try_get("is_announced")?;
+            needs_hint |= is_freed || is_announced;
+            if is_announced {
+                queues.insert(dependencies::HINT.to_owned());
+            }
             queues.insert(row.try_get("queue")?);
             results.push(result(row)?);
         }
         Ok(Self {
             results,
-            frees_slot,
+            needs_hint,
             queues,
         })
     }
@@ -82,7 +86,7 @@ pub(super) async fn settle(
     let second = apply(connection, &endings, false).await?;
     Ok(Settled {
         results: verdicts(&fences, done.into_iter().chain(second.results)),
-        frees_slot: first.frees_slot || second.frees_slot,
+        needs_hint: first.needs_hint || second.needs_hint,
         queues: first.queues.into_iter().chain(second.queues).collect(),
     })
 }
@@ -106,7 +110,7 @@ pub(super) async fn try_settle(
     let verdict = |(verdict, fence)| (!locked.contains(fence)).then_some(verdict);
     Ok(Settled {
         results: verdicts.map(verdict).collect(),
-        frees_slot: valid.frees_slot,
+        needs_hint: valid.needs_hint,
         queues: valid.queues,
     })
 }
@@ -120,9 +124,11 @@ pub(super) async fn complete(
     reports.dedup_by_key(|report| report.fence);
     let (ids, attempts, leases) = columns(reports.iter().map(|report| report.fence));
     let mut results = Vec::new();
+    let mut messages = Vec::new();
     let mut queues = Vec::new();
     for report in &reports {
-        results.push(report.result.as_ref().map(JobResult::as_str));
+        results.push(report.result.as_ref().and_then(JobResult::stored));
+        messages.push(report.result.as_ref().and_then(JobResult::why_dropped));
         queues.push(report.within.as_ref().map(|within| {
             let names: Vec<&str> = within.iter().map(QueueName::as_str).collect();
             names.join(" ")
@@ -133,6 +139,7 @@ pub(super) async fn complete(
         .bind(attempts)
         .bind(leases)
         .bind(results)
+        .bind(messages)
         .bind(queues)
         .bind(kept_scope(State::Completed));
     let rows = committed(query.fetch_all(connection).await)?;
@@ -215,6 +222,7 @@ fn complete_query(endings: &[Ending], flags: &[&'static str]) -> PgQuery {
         .bind(attempts)
         .bind(leases)
         .bind(all(endings, |ending| ending.result.clone()))
+        .bind(all(endings, |ending| ending.message.clone()))
         .bind(any_queue)
         .bind(kept_scope(State::Completed))
 }
@@ -301,7 +309,7 @@ pub(super) async fn cancel(
     id: JobId,
 ) -> Result<Cancelled, StoreError> {
     for _ in 0..CANCEL_ATTEMPTS {
-        match cancel_unfinished(connection, &[id], &[]).await?.pop() {
+        match cancel_unfinished(connection, &[id], None, &[]).await?.pop() {
             Some((_, false)) => return Ok(Cancelled::Now),
             Some((_, true)) => return Ok(Cancelled::Requested),
             None => {}
@@ -326,18 +334,20 @@ pub(super) async fn cancel_all(
     connection: &mut dyn Executor,
     ids: &[JobId],
 ) -> Result<Vec<JobId>, StoreError> {
-    let cancelled = cancel_unfinished(connection, ids, &["skip_locked"]).await?;
+    let cancelled = cancel_unfinished(connection, ids, None, &["skip_locked"]).await?;
     Ok(cancelled.into_iter().map(|(id, _)| JobId(id)).collect())
 }
 
 /// Returns each job that had not ended, and whether a worker holds it.
-async fn cancel_unfinished(
+pub(super) async fn cancel_unfinished(
     connection: &mut dyn Executor,
     ids: &[JobId],
+    message: Option<&str>,
     features: &[&'static str],
 ) -> Result<Vec<(Uuid, bool)>, StoreError> {
     let cancel = query_as(CANCEL.postgres(features).sql)
         .bind(uuids(ids))
+        .bind(message)
         .bind(kept_scope(State::Cancelled));
     committed(cancel.fetch_all(connection).await)
 }

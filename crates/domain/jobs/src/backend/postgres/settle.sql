@@ -30,13 +30,13 @@ WITH given AS (
         j.progress, j.traceparent, j.unique_key, j.unique_scope, j.worker, j.lease, j.created_at, j.run_at,
         j.started_at, j.attempts, g.state IN ('waiting', 'parked') AS is_cancelled, g.state, g.is_failure, g.is_lost,
         g.reason, g.message, g.is_crash AND (g.reason <> 'poison' OR j.started_at IS NOT NULL) AS is_crash, g.crashes,
-        g.clears_input, g.kept_scope, j.producer, g.result, j.concurrency_key, j.concurrency_max
+        g.clears_input, g.kept_scope, j.producer, g.result, j.concurrency_key, j.concurrency_max, j.notify
 ), kept AS (
     INSERT INTO stanchion_jobs.history (
         id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
         backoff_cap_us, jitter, attempt, failures, lost_leases, alone, percent, progress, traceparent, unique_key,
         unique_scope, worker, created_at, run_at, started_at, finished_at, reason, message, attempts, producer, result,
-        concurrency_key, concurrency_max
+        concurrency_key, concurrency_max, notify
     )
     SELECT id, queue, kind, priority, CASE WHEN is_cancelled THEN 'cancelled' ELSE state END, args, input, max_attempts,
         max_lost_leases, timeout_us, backoff_base_us, backoff_cap_us, jitter, attempt, failures + is_failure::integer,
@@ -45,14 +45,14 @@ WITH given AS (
         CASE WHEN reason IS NULL THEN attempts ELSE stanchion_jobs.with_attempt(
             attempts, attempt, worker, started_at, clock_timestamp(), reason, message
         ) END,
-        producer, result, concurrency_key, concurrency_max
+        producer, result, concurrency_key, concurrency_max, notify
     FROM ended
 ), freed AS (
     DELETE FROM stanchion_jobs.uniques AS u USING ended AS e
     WHERE e.unique_key IS NOT NULL
         AND e.unique_scope < CASE WHEN e.is_cancelled THEN :kept_if_cancelled ELSE e.kept_scope END
         AND u.key = ANY (ARRAY[e.unique_key::bytea]) AND u.job IS NOT DISTINCT FROM e.id
-), announced AS (
+), dead_letters AS (
     INSERT INTO stanchion_store.feed (topic, key, version, kind)
     SELECT 'job', id::text, attempt, 'updated' FROM ended WHERE state = 'dead'
 ), requeued AS (
@@ -76,9 +76,14 @@ WITH given AS (
         AND g.state IN ('waiting', 'parked') AND NOT j.cancel_requested
     RETURNING j.id, j.attempt, g.lease, j.queue, j.input, old.alone, g.is_crash, g.crashes, g.clears_input
 ), settled AS (
-    SELECT id, attempt, lease, queue, input, alone, is_crash, crashes, clears_input, concurrency_key IS NOT NULL AS frees_slot FROM ended
+    SELECT id, attempt, lease, queue, input, alone, is_crash, crashes, clears_input, concurrency_key IS NOT NULL AS frees_slot,
+        CASE
+            WHEN state = 'dead' THEN false
+            ELSE stanchion_jobs.announce(id, CASE WHEN is_cancelled THEN 'cancelled' ELSE state END, attempt, queue, producer, notify)
+        END AS is_announced
+    FROM ended
     UNION ALL
-    SELECT id, attempt, lease, queue, input, alone, is_crash, crashes, clears_input, false FROM requeued
+    SELECT id, attempt, lease, queue, input, alone, is_crash, crashes, clears_input, false, false FROM requeued
 ), suspected AS (
     INSERT INTO stanchion_jobs.suspects AS s (input, crashes, last_at)
     SELECT input, greatest(sum(crashes), 1), clock_timestamp()
@@ -89,4 +94,4 @@ WITH given AS (
     DELETE FROM stanchion_jobs.suspects AS s USING settled AS t
     WHERE t.alone AND t.clears_input AND s.input = t.input
 )
-SELECT id, attempt, lease, queue, frees_slot FROM settled
+SELECT id, attempt, lease, queue, frees_slot, is_announced FROM settled

@@ -1,11 +1,12 @@
 use stanchion_testkit::{Database, Plan, Postgres as Server, full_scan};
 
 use super::claim::{CLAIM, CLAIM_SUSPECTED, HAS_SUSPECTED, HOLD, RENEW, REQUEUE_SKIPPED, START};
+use super::dependencies::{CHECK, IS_ANY_DUE, LOCK_DUE, UNBLOCK};
 use super::depth::DEPTH;
-use super::enqueue::{ENQUEUE, ENQUEUE_UNIQUE, OWNERS};
+use super::enqueue::{ENQUEUE, ENQUEUE_UNIQUE, EXPEDITE, OWNERS};
 use super::prune::{PRUNE_COMPLETED, PRUNE_SUSPECTED, PRUNE_UNSUCCESSFUL};
 use super::read::{
-    DEAD_AFTER, DEAD_BY_ID, ENDED, HOLDERS, RECENT, RUNNING, THROUGHPUT, UNFINISHED,
+    DEAD_AFTER, DEAD_BY_ID, ENDED, HOLDERS, RECENT, RUNNING, STANDINGS, THROUGHPUT, UNFINISHED,
     UNFINISHED_AFTER, UNFINISHED_BY_ID,
 };
 use super::requeue::{DEAD, REQUEUE};
@@ -31,13 +32,17 @@ SELECT gen_random_uuid(), 'q' || (n % 4), 'k', n % 10,
     CASE WHEN n % 50 = 0 THEN 'dead' WHEN n % 70 = 0 THEN 'cancelled' ELSE 'completed' END, '1', sha256(n::text::bytea), 1,
     1, 1, 1, 1, 'full', 1, 0, 0, false, now(), now(), now() + n * interval '1 second', '[]'
 FROM generate_series(1, :rows) AS n;
+INSERT INTO stanchion_jobs.dependencies
+SELECT gen_random_uuid(), gen_random_uuid(), now() + n * interval '1 second' FROM generate_series(1, :rows) AS n;
 INSERT INTO stanchion_jobs.uniques SELECT sha256(n::text::bytea), gen_random_uuid() FROM generate_series(1, :rows) AS n;
 INSERT INTO stanchion_jobs.suspects
 SELECT sha256(n::text::bytea), 1, now() + n * interval '1 second' FROM generate_series(1, :rows) AS n;
 ";
 
 /// Tables, and indexes of all their rows. No plan may read one of them completely.
-const ALL: [&str; 6] = [
+const ALL: [&str; 8] = [
+    "dependencies",
+    "dependencies_pkey",
     "jobs",
     "jobs_pkey",
     "history",
@@ -63,6 +68,9 @@ fn batches() -> Vec<(&'static str, &'static str)> {
         (CANCEL.postgres(&[]).sql, "jobs_pkey"),
         (CANCEL.postgres(&["skip_locked"]).sql, "jobs_pkey"),
         (DISCARD, "history_pkey"),
+        (EXPEDITE, "jobs_pkey"),
+        (STANDINGS, "history_pkey"),
+        (UNBLOCK, "dependencies_by_job"),
         (ENQUEUE, "Function Scan on g"),
         (ENQUEUE_UNIQUE.postgres(&[]).sql, "Function Scan on g"),
     ]
@@ -83,6 +91,9 @@ fn statements() -> Vec<(&'static str, &'static str)> {
         (REQUEUE_SKIPPED, "jobs_ready"),
         (REQUEUE_SKIPPED, "jobs_leased"),
         (REQUEUE_SKIPPED, "jobs_pkey"),
+        (CHECK, "dependencies_pkey"),
+        (LOCK_DUE, "dependencies_due"),
+        (IS_ANY_DUE, "dependencies_due"),
         (HOLD, "jobs_pkey"),
         (EXPIRED, "jobs_leased"),
         (PROLONG, "jobs_leased"),

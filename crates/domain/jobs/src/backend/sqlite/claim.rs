@@ -10,11 +10,13 @@ use crate::backend::bucket::Bucket;
 use crate::backend::row::Columns;
 use crate::backend::{Batch, Claim, Heartbeat, Holder, LeaseStatus, Quota, Verdict, micros};
 use crate::error::corrupt;
-use crate::model::{Claimed, Fence, InputHash, JobId, QueueName, UniqueScope};
+use crate::model::{Claimed, Fence, InputHash, JobId, Kind, QueueName, UniqueScope};
 
 pub(super) const READY: &str = include_str!("ready.sql");
 pub(super) const SUSPECTED: &str = include_str!("suspected.sql");
 pub(super) const HAS_SUSPECTED: &str = include_str!("has_suspected.sql");
+pub(super) const PARKED: &str =
+    "SELECT 1 FROM stanchion_jobs_jobs WHERE state = 'parked' AND kind = ?1 AND queue = ?2";
 pub(super) const ROOM: &str = include_str!("room.sql");
 pub(super) const RESERVE: &str = include_str!("reserve.sql");
 pub(super) const RESERVED: &str =
@@ -24,6 +26,7 @@ const HAS_SUSPECTED_INPUTS: &str = "SELECT 1 FROM stanchion_jobs_suspects LIMIT 
 pub(super) const SET_ASIDE: &str =
     "UPDATE stanchion_jobs_jobs SET alone = 1, group_limit = 1 WHERE id = ?1";
 pub(super) const CLAIM: &str = include_str!("claim.sql");
+pub(super) const CLAIMED: &str = include_str!("claimed.sql");
 pub(super) const START: &str = "UPDATE stanchion_jobs_jobs SET started_at_us = ?4
     WHERE id = ?1 AND attempt = ?2 AND lease = ?3";
 pub(super) const RENEW: &str = include_str!("renew.sql");
@@ -33,6 +36,29 @@ pub(super) const FREE_KEY: &str = "DELETE FROM stanchion_jobs_uniques WHERE key 
 
 /// Priority, `run_at`, id, input and group limit of a suspect.
 type Suspect = (u8, i64, [u8; 16], [u8; 32], u32);
+
+/// Claims due jobs, unless the queues have a due suspect or a parked job of one of these kinds.
+pub(super) fn try_claim(
+    connection: &Connection,
+    now: Timestamp,
+    request: &Claim,
+    kinds: &[Kind],
+) -> Result<Option<Batch>, StoreError> {
+    let queues: BTreeSet<&QueueName> = request.quotas.iter().map(|quota| &quota.queue).collect();
+    for queue in queues {
+        let mut suspected = connection.prepare_cached(SUSPECTED)?;
+        if suspected.exists((queue.as_str(), now.as_micros()))? {
+            return Ok(None);
+        }
+        let mut parked = connection.prepare_cached(PARKED)?;
+        for kind in kinds {
+            if parked.exists((kind.as_str(), queue.as_str()))? {
+                return Ok(None);
+            }
+        }
+    }
+    claim(connection, now, request).map(Some)
+}
 
 /// Claims due jobs. Jobs with a suspected input are set aside.
 pub(super) fn claim(
@@ -63,6 +89,9 @@ pub(super) fn claim(
         let tokens = bucket.as_deref().map_or(u32::MAX, Bucket::tokens);
         let earlier = jobs.len();
         let room = max_jobs.saturating_sub(u32::try_from(earlier).unwrap_or(u32::MAX));
+        if room == 0 {
+            break;
+        }
         for (id, input) in ready(connection, now, quota, room.min(tokens))? {
             if has_suspected && crashes(connection, input)?.is_some() {
                 connection
@@ -182,8 +211,7 @@ fn take(
     started: Option<Timestamp>,
     (id, crashes): (Uuid, u32),
 ) -> Result<Claimed, StoreError> {
-    let mut take = connection.prepare_cached(CLAIM)?;
-    let mut rows = take.query((
+    connection.prepare_cached(CLAIM)?.execute((
         id.as_bytes(),
         holder.worker.as_str(),
         holder.lease.0.as_bytes(),
@@ -191,6 +219,8 @@ fn take(
         started.map(Timestamp::as_micros),
         now.as_micros(),
     ))?;
+    let mut select = connection.prepare_cached(CLAIMED)?;
+    let mut rows = select.query([id.as_bytes()])?;
     let row = rows
         .next()?
         .ok_or_else(|| corrupt("a job disappeared during its claim"))?;

@@ -73,8 +73,8 @@ FROM lanes AS l
 WHERE l.queue IS NOT NULL
 UNION ALL
 SELECT 'blocked', l.queue, l.priority, (
-    SELECT count(*) FROM (
-        SELECT 1 FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_blocked
+    SELECT count(*) FILTER (WHERE NOT is_dependent) FROM (
+        SELECT j.is_dependent FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_blocked
         WHERE j.state = 'blocked' AND j.queue = l.queue AND j.priority = l.priority AND j.run_at_us <= :now
         LIMIT :count_to
     )
@@ -84,7 +84,16 @@ SELECT 'blocked', l.queue, l.priority, (
 )
 FROM blocked_lanes AS l
 UNION ALL
--- Jobs without a slot count as scheduled until they are due.
+SELECT 'dependent', l.queue, l.priority, (
+    SELECT count(*) FILTER (WHERE is_dependent) FROM (
+        SELECT j.is_dependent FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_blocked
+        WHERE j.state = 'blocked' AND j.queue = l.queue AND j.priority = l.priority AND j.run_at_us <= :now
+        LIMIT :count_to
+    )
+), NULL
+FROM blocked_lanes AS l
+UNION ALL
+-- Blocked jobs count as scheduled until they are due.
 SELECT 'scheduled', l.queue, l.priority, (
     SELECT count(*) FROM (
         SELECT 1 FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_blocked
@@ -101,7 +110,7 @@ FROM (
     SELECT holder.queue, holder.priority, holder.concurrency_since_us AS since_us,
         holder.state <> 'parked' AND holder.run_at_us <= :now AS can_run, (
             SELECT min(j.run_at_us) FROM stanchion_jobs_jobs AS j INDEXED BY stanchion_jobs_jobs_lines
-            WHERE j.queue = holder.queue AND j.concurrency_key = holder.concurrency_key AND j.state = 'blocked'
+            WHERE j.queue = holder.queue AND j.concurrency_key = holder.concurrency_key AND j.state = 'blocked' AND j.is_dependent = 0
         ) AS first_since_us
     FROM blocked_queues AS q
     CROSS JOIN stanchion_jobs_jobs AS holder ON holder.id IN (
@@ -128,6 +137,7 @@ CROSS JOIN stanchion_jobs_jobs AS holder ON holder.id = (
     ORDER BY j.concurrency_since_us
     LIMIT 1
 )
+WHERE oldest.is_dependent = 0
 GROUP BY holder.queue, holder.priority
 UNION ALL
 SELECT CASE WHEN run_at_us <= :now THEN 'ready' ELSE 'scheduled' END AS state,

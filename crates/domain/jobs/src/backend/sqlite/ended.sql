@@ -1,7 +1,7 @@
 SELECT id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, attempt, failures, lost_leases, alone, 0, percent, progress, traceparent, worker,
     created_at_us, run_at_us, started_at_us, NULL, finished_at_us, reason, message, attempts, producer, result,
-    concurrency_key, concurrency_max, 0, NULL
+    concurrency_key, concurrency_max, 0, NULL, NULL, notify
 FROM stanchion_jobs_history
 WHERE true
     AND id = :id --? id

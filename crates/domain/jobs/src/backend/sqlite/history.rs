@@ -1,9 +1,10 @@
 use rusqlite::{Connection, OptionalExtension as _, params};
-use stanchion_kernel::Timestamp;
+use stanchion_kernel::{Timestamp, Uuid};
 use stanchion_store::StoreError;
 
 use super::admission::admit_key_of;
 use super::claim::FREE_KEY;
+use super::dependencies::announce;
 use super::settle::{free_key, unique};
 use crate::backend::ending::kept_scope;
 use crate::backend::page::sorted;
@@ -17,8 +18,11 @@ pub(super) const DEAD: &str = include_str!("dead.sql");
 pub(super) const DISCARD: &str =
     "UPDATE stanchion_jobs_history SET state = 'cancelled', finished_at_us = ?2
     WHERE id = ?1 AND state = 'dead' RETURNING unique_key, unique_scope";
+/// A job that is no longer stored would cancel those that still wait for it.
 pub(super) const OLD_COMPLETED: &str = "SELECT id, unique_key FROM stanchion_jobs_history
-    WHERE state = 'completed' AND finished_at_us < ?1 LIMIT ?2";
+    WHERE state = 'completed' AND finished_at_us < ?1
+        AND NOT EXISTS (SELECT 1 FROM stanchion_jobs_dependencies WHERE awaited = id)
+    LIMIT ?2";
 pub(super) const OLD_UNSUCCESSFUL: &str = "SELECT id, unique_key FROM stanchion_jobs_history
     WHERE state = ?3 AND state <> 'completed' AND finished_at_us < ?1 LIMIT ?2";
 pub(super) const REQUEUE_DEAD: &str = include_str!("requeue_dead.sql");
@@ -59,6 +63,7 @@ pub(super) fn discard(
         let found = discard.query_row((id.0.as_bytes(), now.as_micros()), |row| unique(row, 0));
         if let Some(unique) = found.optional()? {
             free_key(connection, id, unique, kept_scope(State::Cancelled))?;
+            announce(connection, now, id)?;
             discarded.push(id);
         }
     }
@@ -76,7 +81,7 @@ pub(super) fn prune(
     let mut pruned = 0;
     for (state, keep) in keep.by_state() {
         let rest = u64::from(limit).saturating_sub(pruned);
-        pruned += prune_state(connection, state, before(keep), rest)?;
+        pruned += prune_state(connection, now, state, before(keep), rest)?;
     }
     let mut suspected = connection.prepare_cached(PRUNE_SUSPECTED)?;
     suspected.execute((before(keep.suspected), limit))?;
@@ -85,6 +90,7 @@ pub(super) fn prune(
 
 fn prune_state(
     connection: &Connection,
+    now: Timestamp,
     state: State,
     before: i64,
     limit: u64,
@@ -105,6 +111,9 @@ fn prune_state(
         connection.prepare_cached(DELETE_ENDED)?.execute([id])?;
         if let Some(key) = key {
             connection.prepare_cached(FREE_KEY)?.execute((key, id))?;
+        }
+        if state == State::Dead {
+            announce(connection, now, JobId(Uuid::from_bytes(*id)))?;
         }
     }
     Ok(u64::try_from(found.len()).unwrap_or(u64::MAX))

@@ -7,7 +7,7 @@ use crate::backend::depth::{Count, merge};
 use crate::backend::page::{Search, paged, sorted};
 use crate::backend::row::{self, Columns};
 use crate::backend::{
-    Filter, Page, QueueDepth, Range, RunningAttempt, Sample, Scan, Summary, Throughput,
+    Filter, Page, QueueDepth, Range, RunningAttempt, Sample, Scan, Standing, Summary, Throughput,
 };
 use crate::error::corrupt;
 use crate::model::{ConcurrencyKey, Fence, JobId, JobRow, Kind, QueueName, Reason, Worker};
@@ -29,6 +29,10 @@ pub(super) const DEAD_AFTER: &str =
     "SELECT id, queue, kind, state, input, failures, concurrency_key, reason
     FROM stanchion_jobs_history WHERE state = 'dead' AND state <> 'completed' AND id > ?1
     ORDER BY id LIMIT ?2";
+pub(super) const STANDING: &str =
+    "SELECT id, queue, state, producer FROM stanchion_jobs_jobs WHERE id = ?1
+    UNION ALL
+    SELECT id, queue, state, producer FROM stanchion_jobs_history WHERE id = ?1";
 pub(super) const DEPTH: &str = include_str!("depth.sql");
 pub(super) const RECENT: &str = include_str!("recent.sql");
 pub(super) const THROUGHPUT: &str = include_str!("throughput.sql");
@@ -129,6 +133,20 @@ pub(super) fn summaries(connection: &Connection, scan: &Scan) -> Result<Vec<Summ
         let mut rows = statement.query((id.as_bytes(), limit))?;
         while let Some(row) = rows.next()? {
             found.push(row::summary(row)?);
+        }
+    }
+    Ok(found)
+}
+
+pub(super) fn standings(
+    connection: &Connection,
+    ids: &[JobId],
+) -> Result<Vec<Standing>, StoreError> {
+    let mut standing = connection.prepare_cached(STANDING)?;
+    let mut found = Vec::with_capacity(ids.len());
+    for id in sorted(ids) {
+        if let Some(row) = standing.query([id.0.as_bytes()])?.next()? {
+            found.push(row::standing(row)?);
         }
     }
     Ok(found)

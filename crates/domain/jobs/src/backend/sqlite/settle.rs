@@ -8,19 +8,23 @@ use stanchion_store::feed::{Change, Kind as ChangeKind, append_sqlite};
 
 use super::admission::{Key, admit};
 use super::claim::{FREE_KEY, columns, renew};
+use super::dependencies::announce;
+use super::read::running;
 use crate::backend::ending::{Ending, POSTPONE, by_fence, is_rejection, kept_scope, verdicts};
 use crate::backend::page::sorted;
 use crate::backend::row::{self, state};
 use crate::backend::{
-    Cancelled, Heartbeat, RescueRules, RescueScope, Rescued, TOPIC, Verdict, micros,
+    Cancelled, CompletionReport, Heartbeat, RescueRules, RescueScope, Rescued, RunningAttempt,
+    TOPIC, Verdict, dependencies, micros,
 };
 use crate::error::corrupt;
-use crate::model::{Attempt, Fence, JobId, Kind, QueueName, Reason, Settlement};
+use crate::model::{Attempt, Fence, JobId, Kind, Outcome, QueueName, Reason, Settlement};
 use crate::states::{Event, State};
 
 pub(super) const VALID: &str =
     "SELECT input, alone, cancel_requested, unique_key, unique_scope, started_at_us IS NOT NULL,
-    queue, concurrency_key FROM stanchion_jobs_jobs WHERE id = ?1 AND attempt = ?2 AND lease = ?3";
+    queue, concurrency_key, notify OR EXISTS (SELECT 1 FROM stanchion_jobs_dependencies WHERE awaited = ?1)
+    FROM stanchion_jobs_jobs WHERE id = ?1 AND attempt = ?2 AND lease = ?3";
 pub(super) const END_JOB: &str = include_str!("end_job.sql");
 pub(super) const DELETE_JOB: &str = "DELETE FROM stanchion_jobs_jobs WHERE id = ?1";
 pub(super) const REQUEUE: &str = include_str!("requeue.sql");
@@ -49,6 +53,8 @@ struct HeldJob {
     has_started: bool,
     queue: String,
     concurrency_key: Option<Key>,
+    /// Whether the change feed or another job waits for its end.
+    is_awaited: bool,
 }
 
 /// A unique key with the number of its scope.
@@ -57,9 +63,9 @@ type Unique = Option<([u8; 32], i16)>;
 /// Effects of ended attempts that concern workers.
 #[derive(Default)]
 pub(super) struct Effects {
-    /// Whether a blocked job got a slot.
-    pub(super) has_admitted: bool,
-    /// Names of the jobs' queues.
+    /// Whether a blocked job got a slot, or an end was announced.
+    pub(super) needs_hint: bool,
+    /// Names for that hint.
     pub(super) queues: BTreeSet<String>,
 }
 
@@ -72,6 +78,35 @@ pub(super) fn settle(
     let (fences, endings) = by_fence(settlements)?;
     let (valid, effects) = apply(connection, now, &endings)?;
     Ok((verdicts(&fences, valid), effects))
+}
+
+/// Completes the jobs on which their workers may report. Returns their attempts, and the effects.
+pub(super) fn complete(
+    connection: &Connection,
+    now: Timestamp,
+    mut reports: Vec<CompletionReport>,
+) -> Result<(Vec<RunningAttempt>, Effects), StoreError> {
+    reports.sort_by_key(|report| report.fence);
+    reports.dedup_by_key(|report| report.fence);
+    let mut attempts = Vec::with_capacity(reports.len());
+    let mut endings = Vec::with_capacity(reports.len());
+    for report in reports {
+        let is_within = |attempt: &RunningAttempt| {
+            let within = report.within.as_ref();
+            within.is_none_or(|queues| queues.contains(&attempt.queue))
+        };
+        if let Some(attempt) =
+            running(connection, &[report.fence])?.pop_if(|found| is_within(found))
+        {
+            attempts.push(attempt);
+            endings.push(Ending::of(Settlement {
+                fence: report.fence,
+                outcome: Outcome::Completed(report.result),
+            })?);
+        }
+    }
+    let (_, effects) = apply(connection, now, &endings)?;
+    Ok((attempts, effects))
 }
 
 /// Applies the endings whose fences are valid. Returns those fences, and their effects.
@@ -98,6 +133,12 @@ fn apply(
         } else {
             requeue(connection, now, ending)?;
         }
+        let has_ended = ending.state.is_final() || job.cancel_requested;
+        if job.is_awaited && has_ended && ending.state != State::Dead {
+            announce(connection, now, ending.fence.job)?;
+            effects.needs_hint = true;
+            effects.queues.insert(dependencies::HINT.to_owned());
+        }
         // Poison counts as a crash only if the attempt had started.
         if ending.is_crash && (job.has_started || ending.reason != Some(Reason::Poison)) {
             let mut add_crash = connection.prepare_cached(ADD_CRASH)?;
@@ -110,7 +151,7 @@ fn apply(
         effects.queues.insert(job.queue);
     }
     for (queue, key) in freed {
-        effects.has_admitted |= admit(connection, now, &queue, &key)?;
+        effects.needs_hint |= admit(connection, now, &queue, &key)?;
     }
     Ok((applied, effects))
 }
@@ -126,6 +167,7 @@ fn held_job(connection: &Connection, fence: &Fence) -> Result<Option<HeldJob>, S
             has_started: row.get(5)?,
             queue: row.get(6)?,
             concurrency_key: concurrency_key(row, 6)?,
+            is_awaited: row.get(8)?,
         })
     });
     Ok(job.optional()?)
@@ -332,6 +374,15 @@ pub(super) fn cancel_all(
 /// # Errors
 /// Errors of the database.
 pub fn cancel(connection: &Connection, now: Timestamp, id: JobId) -> Result<Cancelled, StoreError> {
+    cancel_with_message(connection, now, id, None)
+}
+
+pub(super) fn cancel_with_message(
+    connection: &Connection,
+    now: Timestamp,
+    id: JobId,
+    message: Option<&str>,
+) -> Result<Cancelled, StoreError> {
     let bytes = id.0.as_bytes();
     let mut found = connection.prepare_cached(STATE)?;
     let found = found.query_row([bytes], |row| {
@@ -358,12 +409,13 @@ pub fn cancel(connection: &Connection, now: Timestamp, id: JobId) -> Result<Canc
         ":is_lost": false,
         ":now": now.as_micros(),
         ":reason": Reason::Cancelled.as_str(),
-        ":message": None::<&str>,
+        ":message": message,
         ":attempt": None::<&str>,
         ":result": None::<&str>,
     })?;
     connection.prepare_cached(DELETE_JOB)?.execute([bytes])?;
     free_key(connection, id, unique, kept_scope(state))?;
+    announce(connection, now, id)?;
     if let Some((queue, key)) = key {
         admit(connection, now, &queue, &key)?;
     }

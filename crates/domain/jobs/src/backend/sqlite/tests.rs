@@ -5,10 +5,10 @@ use super::history::{
     RESET_CRASHES, RETAKE_KEY,
 };
 use super::read::{
-    DEAD_AFTER, DEAD_BY_ID, DEPTH, ENDED, HOLDERS, RECENT, RUNNING, THROUGHPUT, UNFINISHED,
-    UNFINISHED_AFTER, UNFINISHED_BY_ID,
+    DEAD_AFTER, DEAD_BY_ID, DEPTH, ENDED, HOLDERS, RECENT, RUNNING, STANDING, THROUGHPUT,
+    UNFINISHED, UNFINISHED_AFTER, UNFINISHED_BY_ID,
 };
-use super::{admission, claim, enqueue, rates, reschedule, settle};
+use super::{admission, claim, dependencies, enqueue, rates, reschedule, settle};
 use crate::backend::plans::{ROWS, migrated};
 
 const FILL: &str = "
@@ -47,7 +47,16 @@ fn statements() -> Vec<&'static str> {
         admission::DUE_REQUESTS,
         rates::BUCKET,
         rates::STORE,
+        dependencies::NOTICE,
+        dependencies::MARK,
+        dependencies::DUE,
+        dependencies::UNMARK,
+        dependencies::DEPENDENTS,
+        dependencies::REMOVE,
+        dependencies::UNBLOCK,
+        enqueue::EXPEDITE,
         enqueue::KEY_OWNER,
+        claim::PARKED,
         claim::READY,
         claim::SUSPECTED,
         claim::HAS_SUSPECTED,
@@ -57,6 +66,7 @@ fn statements() -> Vec<&'static str> {
         claim::CRASHES,
         claim::SET_ASIDE,
         claim::CLAIM,
+        claim::CLAIMED,
         claim::START,
         claim::RENEW,
         claim::HOLD,
@@ -89,6 +99,7 @@ fn statements() -> Vec<&'static str> {
         DEAD_AFTER,
         RECENT,
         RUNNING,
+        STANDING,
         super::FIRE,
         super::DELETE_SCHEDULE,
     ];
@@ -115,9 +126,8 @@ async fn every_statement_is_served_by_an_index() {
         file.execute(change);
         for sql in statements() {
             let plan = file.plan(sql);
-            let walks_in_order = plan.contains("SCAN stanchion_jobs_jobs\n")
-                || plan.contains("SCAN stanchion_jobs_history\n");
-            let walks_in_order = walks_in_order && sql.contains("ORDER BY id DESC");
+            let walks_in_order =
+                plan.contains("USING INDEX sqlite_autoindex_") && sql.contains("ORDER BY id DESC");
             let walks_its_index = sql == RECENT && plan.contains("history_completed");
             let is_searched = !plan.contains("SCAN") && plan.contains("SEARCH");
             let sorts = plan.contains("FOR ORDER BY");
@@ -161,10 +171,29 @@ async fn due_jobs_are_found_in_the_order_of_their_index() {
         let plan = file.plan(sql);
         for table in ["stanchion_jobs_jobs", "stanchion_jobs_history"] {
             for line in plan.lines().filter(|line| line.contains(table)) {
-                assert!(line.contains(&format!("INDEX {table}_")), "{plan}");
+                let is_by_id = line.contains("(id=?)");
+                assert!(
+                    is_by_id || line.contains(&format!("INDEX {table}_")),
+                    "{plan}"
+                );
             }
         }
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_job_with_a_kilobyte_of_arguments_takes_no_page_of_its_own() {
+    let file = SqliteFile::temporary();
+    migrated(&file.url()).await;
+    let size = || -> i64 {
+        let sql = "SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size";
+        file.connect().query_row(sql, [], |row| row.get(0)).unwrap()
+    };
+    let empty = size();
+    let fill = FILL.replace("'1'", "hex(zeroblob(500))");
+    file.execute(&fill.replace(":rows", "500"));
+    let bytes_per_job = (size() - empty) / 1000;
+    assert!(bytes_per_job < 2000, "{bytes_per_job}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -37,7 +37,7 @@ pub(super) fn limited(mut job: NewJob, number: u64) -> NewJob {
     job
 }
 
-fn starts(job: &JobRow) -> impl Iterator<Item = Timestamp> {
+pub(super) fn starts(job: &JobRow) -> impl Iterator<Item = Timestamp> {
     let earlier = job
         .attempts
         .iter()

@@ -6,12 +6,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use stanchion_jobs::{JobId, JobsError};
+use stanchion_jobs::{JobId, JobRow, JobsError};
 use stanchion_store::StoreError;
 use stanchion_testkit::small_or_large;
 
 use super::check::Expected;
-use super::limits::limited;
+use super::limits::{limited, starts};
 use super::observer::Observer;
 use super::task::{Plan, Task, TaskRunner, open};
 
@@ -21,6 +21,8 @@ const BATCH: u64 = 200;
 pub(super) struct Producer {
     tasks: TaskRunner,
     expected: Mutex<BTreeMap<JobId, Expected>>,
+    /// Acknowledged jobs with those that they wait for.
+    dependencies: Mutex<Vec<(JobId, Vec<JobId>)>>,
     may_end: AtomicBool,
 }
 
@@ -30,6 +32,7 @@ impl Producer {
         Arc::new(Self {
             tasks: TaskRunner::new(store),
             expected: Mutex::default(),
+            dependencies: Mutex::default(),
             may_end: AtomicBool::new(false),
         })
     }
@@ -41,6 +44,27 @@ impl Producer {
 
     pub(super) fn expected(&self) -> BTreeMap<JobId, Expected> {
         self.expected.lock().unwrap().clone()
+    }
+
+    /// Checks that no job has started before the end of one that it waited for.
+    pub(super) fn check_dependencies(&self, jobs: &[JobRow]) {
+        let jobs: BTreeMap<JobId, &JobRow> = jobs.iter().map(|job| (job.id, job)).collect();
+        let dependencies = self.dependencies.lock().unwrap();
+        assert!(!dependencies.is_empty(), "no job waited for another");
+        for (id, after) in dependencies.iter() {
+            let first_start = starts(jobs[id]).min();
+            for awaited in after {
+                assert!(jobs[awaited].finished_at <= first_start, "{id}, {awaited}");
+            }
+        }
+    }
+
+    /// Returns some of the latest jobs that will complete, many of them during the next enqueue.
+    fn recent(&self) -> Vec<JobId> {
+        let expected = self.expected.lock().unwrap();
+        let latest = expected.iter().rev().step_by(9);
+        let completing = latest.filter(|(_, job)| job.acknowledged && job.plan.reason().is_none());
+        completing.map(|(id, _)| *id).take(20).collect()
     }
 
     /// Enqueues at least `minimum` jobs, and continues until [`Producer::finish`] is called.
@@ -73,13 +97,21 @@ impl Producer {
             let job = self.tasks.jobs.job::<Task>(&number);
             limited(job.expect("a valid job"), number)
         });
-        let jobs: Vec<_> = jobs.collect();
+        let mut jobs: Vec<_> = jobs.collect();
+        let recent = self.recent();
+        for job in jobs.iter_mut().step_by(50) {
+            job.after.clone_from(&recent);
+        }
         let ids: Vec<JobId> = jobs.iter().map(|job| job.id).collect();
         let acknowledged = match self.tasks.jobs.enqueue_all(None, jobs).await {
             Ok(_) => true,
             Err(JobsError::Store(StoreError::CommitUnknown(_))) => false,
             Err(_) => return 0,
         };
+        if acknowledged && !recent.is_empty() {
+            let dependents = ids.iter().step_by(50).map(|id| (*id, recent.clone()));
+            self.dependencies.lock().unwrap().extend(dependents);
+        }
         let mut expected = self.expected.lock().unwrap();
         for (id, number) in ids.into_iter().zip(numbers) {
             let plan = Plan::of(number);

@@ -26,19 +26,30 @@ pub(crate) struct CompleteInput {
     attempt: u32,
     /// `lease` of the claimed job.
     lease: Uuid,
-    /// Result for the producer: any JSON value of at most 4 KiB.
+    /// Result for the producer: any JSON value of at most 64 KiB.
     #[serde(default)]
     #[schema(value_type = serde_json::Value)]
     result: Option<Box<RawValue>>,
+    /// Reason why the job's result cannot be reported, such as its size. The job shows it as its
+    /// `message`. Cannot be combined with `result`.
+    #[serde(default)]
+    result_dropped: Option<String>,
 }
 
 /// Checks the size of a result.
 pub(super) fn completion(
     fence: Fence,
     result: Option<Box<RawValue>>,
+    why_dropped: Option<String>,
 ) -> Result<Completion, Problem> {
-    let result = result.map(|json| JobResult::of(&json)).transpose();
-    let result = result.map_err(to_problem)?;
+    let result = match (result, why_dropped) {
+        (Some(_), Some(_)) => {
+            let message = "must not be combined with `result`";
+            return Err(Problem::invalid("/result_dropped", message));
+        }
+        (Some(json), None) => Some(JobResult::of(&json).map_err(to_problem)?),
+        (None, why) => why.as_deref().map(JobResult::dropped),
+    };
     Ok(Completion { fence, result })
 }
 
@@ -75,8 +86,10 @@ pub(crate) async fn complete_job(
     Id(id): Id,
     Strict { value: input, .. }: Strict<CompleteInput>,
 ) -> Result<Json<CompletedJob>, Problem> {
-    let job = completion(fence(id, input.attempt, input.lease), input.result)?;
+    let fence = fence(id, input.attempt, input.lease);
+    let job = completion(fence, input.result, input.result_dropped)?;
     let results = api.reports_of(&caller).complete(vec![job]).await;
+    api.ends.hint();
     results
         .into_iter()
         .collect::<Result<(), JobsError>>()

@@ -1,17 +1,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Json;
 use axum::extract::{Extension, State};
-use axum::http::header::LOCATION;
-use axum::http::{HeaderMap, HeaderValue, StatusCode};
-use axum::response::{IntoResponse as _, Response};
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::Response;
 use serde::Serialize;
-use stanchion_jobs::{Enqueued, JobId, JobsError, MAX_PAGE, NewJob, Traceparent};
+use stanchion_jobs::{Enqueued, JobId, MAX_PAGE, NewJob, Traceparent};
 use stanchion_store::idempotency::{self as keys, StoredResponse};
 use stanchion_store::{Backend, StoreError, Tx};
 use stanchion_web::auth::Caller;
-use stanchion_web::body::collect;
 use stanchion_web::describe::IdempotencyKey;
 use stanchion_web::extract::Strict;
 use stanchion_web::idempotency::{self, KeyedResponse};
@@ -22,6 +19,9 @@ use utoipa::ToSchema;
 use crate::JobsApi;
 use crate::job_input::JobInput;
 use crate::problems::{EnqueueProblems, to_problem};
+
+/// The scope of this route's idempotency keys.
+pub(super) const ROUTE: &str = "POST /v1/jobs";
 
 /// Result of an enqueue.
 #[derive(Serialize, ToSchema)]
@@ -69,65 +69,63 @@ pub(crate) async fn enqueue_job(
     headers: HeaderMap,
     input: Strict<JobInput>,
 ) -> Result<Response, Problem> {
-    let key = idempotency::key(&caller, "POST /v1/jobs", None, &headers, &input.bytes)?;
-    let job = new_job(&api, &caller, trace.as_deref(), Ok(input.value))?;
-    let needs_sweep = key.is_some() && job.concurrency.is_some();
-    let response = enqueue_once(&api, key, job).await?;
+    let key = idempotency::key(&caller, ROUTE, None, &headers, &input.bytes)?;
+    let mut job = new_job(&api, &caller, trace_of(trace), Ok(input.value))?;
+    if let Some(key) = key {
+        return enqueue_once(&api, &caller, key, job).await;
+    }
+    api.check_after(&caller, &mut job).await?;
+    respond(&enqueue(&api, None, vec![job]).await?)
+}
+
+/// Enqueues a job, unless an earlier request with its idempotency key has.
+pub(super) async fn enqueue_once(
+    api: &JobsApi,
+    caller: &Caller,
+    key: keys::IdempotencyKey,
+    mut job: NewJob,
+) -> Result<Response, Problem> {
+    // A retry gets its first response even if the jobs of `after` are gone by now.
+    let checked = api.check_after(caller, &mut job).await;
+    // With a unique key, both attempts could wait for the same transaction.
+    if checked.is_ok() && job.unique.is_none() {
+        match enqueue_unless_retried(api, vec![key.clone()], vec![job.clone()]).await {
+            Ok(enqueued) => return respond(&enqueued),
+            Err(StoreError::Duplicate(_) | StoreError::Busy(_)) => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    let needs_sweep = job.concurrency.is_some();
+    let response = idempotency::once_for_all_callers(&api.host, Some(key), async |tx| {
+        checked?;
+        respond(&enqueue(api, tx, vec![job]).await?)
+    })
+    .await?;
     if needs_sweep {
-        sweep(&api).await;
+        sweep(api).await;
     }
     Ok(response)
 }
 
-async fn enqueue_once(
+/// Enqueues jobs and stores a response under each one's idempotency key, in one commit. Retries are
+/// rare, so it does not look for them, but fails if a key is not new.
+pub(super) async fn enqueue_unless_retried(
     api: &JobsApi,
-    key: Option<keys::IdempotencyKey>,
-    job: NewJob,
-) -> Result<Response, Problem> {
-    if let Some(key) = &key
-        && job.unique.is_none()
-        && matches!(api.host.store.backend(), Backend::Postgres(_))
-        && let Some(response) = enqueue_unless_retry(api, key, &job).await?
-    {
-        return idempotency::respond(KeyedResponse::First(response));
-    }
-    idempotency::once_for_all_callers(&api.host, key, async |tx| {
-        respond(&enqueue(api, tx, vec![job]).await?)
-    })
-    .await
-}
-
-/// Enqueues a job without a unique key. Its response is known beforehand, so both travel with the
-/// commit.
-///
-/// Returns `None` and stores nothing if another request may have the idempotency key.
-async fn enqueue_unless_retry(
-    api: &JobsApi,
-    key: &keys::IdempotencyKey,
-    job: &NewJob,
-) -> Result<Option<StoredResponse>, Problem> {
-    let (parts, body) = respond(&[Enqueued::New(job.id)])?.into_parts();
-    let response = idempotency::stored(parts.status, &parts.headers, &collect(body).await?);
-    let keep = Duration::from_secs(api.host.http.idempotency_retention_seconds);
-    let responses = vec![
-        (key.clone(), response.clone()),
-        (key.shared(), StoredResponse::empty()),
-    ];
-    let mut tx = api.host.store.begin().await?;
-    let write = async move {
-        // The second attempt waits for the whole lock timeout.
-        tx.shorten_lock_timeout().await?;
-        keys::store_responses(&mut tx, responses, keep).await?;
-        api.jobs
-            .enqueue_all(Some(&mut tx), vec![job.clone()])
-            .await?;
-        tx.commit().await.map_err(JobsError::Store)
+    keys: Vec<keys::IdempotencyKey>,
+    jobs: Vec<NewJob>,
+) -> Result<Vec<Enqueued>, StoreError> {
+    let responses = |enqueued: &[Enqueued]| {
+        let both = |(key, enqueued): (keys::IdempotencyKey, &Enqueued)| {
+            let shared = (key.shared(), StoredResponse::empty());
+            [(key, response_to(*enqueued)), shared]
+        };
+        keys.into_iter().zip(enqueued).flat_map(both).collect()
     };
-    match write.await {
-        Ok(()) => Ok(Some(response)),
-        Err(JobsError::Store(StoreError::Duplicate(_) | StoreError::Busy(_))) => Ok(None),
-        Err(error) => Err(to_problem(error)),
-    }
+    let keep = Duration::from_secs(api.host.http.idempotency_retention_seconds);
+    let job_store = api.jobs.job_store();
+    job_store
+        .enqueue_with_keys(jobs, Box::new(responses), keep)
+        .await
 }
 
 /// Admits jobs that were enqueued in the transaction of an idempotency key, so that they need not
@@ -158,35 +156,45 @@ pub(super) async fn enqueue(
     enqueued.map_err(to_problem)
 }
 
-/// Creates a job that continues the trace of the request.
+/// Returns the trace context of a request.
+pub(super) fn trace_of(trace: Option<Extension<TraceText>>) -> Option<Traceparent> {
+    Traceparent::new(trace?.text()).ok()
+}
+
+/// Checks a caller's job, except for the jobs that it waits for.
 pub(super) fn new_job(
     api: &JobsApi,
     caller: &Caller,
-    trace: Option<&TraceText>,
+    traceparent: Option<Traceparent>,
     input: Result<JobInput, Problem>,
 ) -> Result<NewJob, Problem> {
     let job = input?.into_job(api.jobs.next_id(), &api.own_kinds, &caller.scopes)?;
     caller.require_queue(job.queue.as_str())?;
     Ok(NewJob {
-        traceparent: trace.and_then(|trace| Traceparent::new(trace.text()).ok()),
+        traceparent,
         producer: Some(caller.key()),
         ..job
     })
 }
 
 fn respond(enqueued: &[Enqueued]) -> Result<Response, Problem> {
-    let first = enqueued.first().copied();
-    let enqueued = first.ok_or_else(|| Problem::new(ProblemKind::INTERNAL))?;
+    let enqueued = enqueued.first().ok_or(ProblemKind::INTERNAL)?;
+    idempotency::respond(KeyedResponse::First(response_to(*enqueued)))
+}
+
+pub(super) fn response_to(enqueued: Enqueued) -> StoredResponse {
     let view = EnqueuedView::from(enqueued);
     let status = if view.duplicate {
         StatusCode::OK
     } else {
         StatusCode::CREATED
     };
-    let location = HeaderValue::from_str(&format!("/v1/jobs/{}", view.id));
-    let mut response = (status, Json(view)).into_response();
-    if let Ok(location) = location {
-        response.headers_mut().insert(LOCATION, location);
+    StoredResponse {
+        status: status.as_u16(),
+        headers: format!(
+            r#"{{"content-type":"application/json","location":"/v1/jobs/{}"}}"#,
+            view.id
+        ),
+        body: serde_json::to_vec(&view).unwrap_or_default(),
     }
-    Ok(response)
 }

@@ -15,7 +15,7 @@ use stanchion_web::problem::{NestedProblem, Problem, ProblemSchema};
 use stanchion_web::trace_context::TraceText;
 use utoipa::ToSchema;
 
-use super::enqueue::{EnqueuedView, enqueue, new_job, sweep};
+use super::enqueue::{EnqueuedView, enqueue, new_job, sweep, trace_of};
 use crate::JobsApi;
 use crate::job_input::JobInput;
 use crate::problems::EnqueueProblems;
@@ -80,14 +80,18 @@ pub(crate) async fn enqueue_jobs(
     }
     let mut valid = Vec::with_capacity(jobs.len());
     let mut problems = Vec::new();
+    let trace = trace_of(trace);
     for job in jobs {
-        let job = new_job(
-            &api,
-            &caller,
-            trace.as_deref(),
-            stanchion_web::json::parse(job.get().as_bytes()),
-        );
-        problems.push(job.map(|job| valid.push(job)).err());
+        let input = stanchion_web::json::parse(job.get().as_bytes());
+        let job = async {
+            let mut job = new_job(&api, &caller, trace.clone(), input)?;
+            api.check_after(&caller, &mut job).await.map(|()| job)
+        };
+        match job.await {
+            // An outage must not be stored as the job's result.
+            Err(problem) if problem.kind().status().is_server_error() => return Err(problem),
+            job => problems.push(job.map(|job| valid.push(job)).err()),
+        }
     }
     let needs_sweep = key.is_some() && valid.iter().any(|job| job.concurrency.is_some());
     let has_effect = !valid.is_empty();

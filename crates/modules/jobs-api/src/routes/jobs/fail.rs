@@ -111,6 +111,7 @@ pub(crate) async fn fail_job(
         .fail(fence, report(input)?)
         .await
         .map_err(to_problem)?;
+    api.ends.hint();
     Ok(Json(Failed {
         id: row.id,
         state: row.state,

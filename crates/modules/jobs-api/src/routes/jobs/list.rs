@@ -48,7 +48,8 @@ pub(crate) struct JobsQuery {
     /// Only jobs with this concurrency key
     #[param(value_type = Option<String>, min_length = 1, max_length = 255)]
     concurrency_key: Option<ConcurrencyKey>,
-    /// Only jobs that wait for a slot of their concurrency key, or with `false` only the others
+    /// Only jobs that wait for other jobs or for a slot of their concurrency key, or with `false`
+    /// only the others
     blocked: Option<bool>,
     /// Maximum number of jobs; default 50
     #[serde(default)]

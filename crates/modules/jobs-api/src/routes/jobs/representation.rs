@@ -43,6 +43,7 @@ impl ToSchema for JobReason {}
 /// Job in any state.
 #[derive(Serialize, ToSchema)]
 #[schema(as = Job)]
+#[expect(clippy::struct_excessive_bools, reason = "the fields of a response")]
 pub(crate) struct JobView {
     #[schema(value_type = stanchion_kernel::Uuid)]
     id: JobId,
@@ -61,6 +62,8 @@ pub(crate) struct JobView {
     /// Result that the worker returned with the completion; otherwise `null`.
     #[schema(value_type = serde_json::Value)]
     result: Option<Box<RawValue>>,
+    /// Whether the job has completed, but its result could not be stored. `message` says why.
+    result_dropped: bool,
     /// Credentials that enqueued the job or created its schedule, such as `key:ID`, or `role:NAME`
     /// for the SQL function; `null` for other jobs.
     producer: Option<String>,
@@ -70,11 +73,19 @@ pub(crate) struct JobView {
     input: String,
     policy: PolicyView,
     concurrency: Option<ConcurrencyView>,
-    /// Whether the job is due, but waits for a slot of its concurrency key. Its `state` is
-    /// `waiting`.
+    /// Whether the job is due, but waits for other jobs or for a slot of its concurrency key. Its
+    /// `state` is `waiting`.
     blocked: bool,
-    /// The oldest job that has such a slot; `null` unless this job is blocked, and for a moment
-    /// before it is admitted.
+    /// Time since which it has been blocked.
+    #[schema(value_type = Option<String>, format = DateTime)]
+    blocked_since: Option<Timestamp>,
+    /// Those jobs of `after` that have not completed, dead letters first.
+    #[schema(value_type = Vec<stanchion_kernel::Uuid>)]
+    waiting_for: Vec<JobId>,
+    /// Whether its end sends the event `job.completed` or `job.cancelled`.
+    notify: bool,
+    /// The first job that it is waiting for, or else the oldest job that has such a slot; `null`
+    /// unless this job is blocked, and for a moment before it is unblocked.
     #[schema(value_type = Option<stanchion_kernel::Uuid>)]
     blocked_by: Option<JobId>,
     /// Number of the last attempt; 0 before the first.
@@ -112,7 +123,7 @@ pub(crate) struct JobView {
     /// `reason`, or otherwise the reason of the last unsuccessful attempt.
     #[schema(value_type = Option<JobReason>)]
     last_reason: Option<Reason>,
-    /// Error message of a dead letter or a cancelled job.
+    /// Error message of a dead letter or a cancelled job, or the reason for `result_dropped`.
     message: Option<String>,
     /// Unsuccessful attempts, the oldest first. Only the last 50 are kept.
     attempts: Vec<AttemptView>,
@@ -172,6 +183,8 @@ impl From<Attempt> for AttemptView {
 impl From<JobRow> for JobView {
     fn from(row: JobRow) -> Self {
         let last_reason = row.last_reason();
+        let blocked_since = row.blocked_since();
+        let result_dropped = row.is_result_dropped();
         let progress = row.progress.map(|progress| ProgressView {
             percent: progress.percent,
             message: progress.message,
@@ -184,6 +197,7 @@ impl From<JobRow> for JobView {
             state: row.state,
             args: raw(row.args.as_str()),
             result: row.result.map(|result| raw(result.as_str())),
+            result_dropped,
             producer: row.producer,
             input: row.input.to_string(),
             policy: PolicyView::from(&row.policy),
@@ -192,6 +206,9 @@ impl From<JobRow> for JobView {
                 max: concurrency.max(),
             }),
             blocked: row.blocked,
+            blocked_since,
+            waiting_for: row.waiting_for,
+            notify: row.notify,
             blocked_by: row.blocked_by,
             attempt: row.attempt,
             failures: row.failures,

@@ -125,23 +125,8 @@ pub(crate) async fn claim_jobs(
     caller: Caller,
     input: Strict<ClaimInput>,
 ) -> Result<Json<Claims>, Problem> {
-    caller.require_queue(queue.as_str())?;
-    if api.own_kinds.has_queue(&queue) {
-        let detail =
-            format!("only `stanchion serve` and `stanchion work` claim from the queue `{queue}`");
-        return Err(Problem::new(ProblemKind::FORBIDDEN).detail(detail));
-    }
-    let input = input.value;
-    let lease = lease_for(input.lease_seconds)?;
-    let worker = Worker::new(&input.worker).map_err(to_problem)?;
-    let mut order = ClaimRequest {
-        queue,
-        worker: worker.owned_by(&caller.key()),
-        max_jobs: bounded("/max", input.max.unwrap_or(1), 1..=MAX_CLAIM)?,
-        lease,
-        wait: wait_for(input.wait_seconds)?.min(api.host.http.max_wait()),
-        kinds: kinds(&input.kinds)?,
-    };
+    let mut order = input.value.into_request(&api, &caller, queue)?;
+    let lease = order.lease;
     // Without a slot the request cannot wait, but it still gets the jobs that are available.
     let slot = (!order.wait.is_zero()).then(|| api.waiting.take(&caller));
     let slot = slot
@@ -151,11 +136,47 @@ pub(crate) async fn claim_jobs(
     if claimed.is_empty() {
         slot?;
     }
-    let lease_seconds = lease.unwrap_or(api.remote_workers.lease()).as_secs_f64();
-    let jobs = claimed.iter().map(|job| view(job, lease_seconds));
     Ok(Json(Claims {
-        jobs: jobs.collect(),
+        jobs: claimed_views(&api, &claimed, lease),
     }))
+}
+
+impl ClaimInput {
+    /// Checks the input, and that the caller may claim from the queue.
+    pub(crate) fn into_request(
+        self,
+        api: &JobsApi,
+        caller: &Caller,
+        queue: QueueName,
+    ) -> Result<ClaimRequest, Problem> {
+        caller.require_queue(queue.as_str())?;
+        if api.own_kinds.has_queue(&queue) {
+            let detail = format!(
+                "only `stanchion serve` and `stanchion work` claim from the queue `{queue}`"
+            );
+            return Err(Problem::new(ProblemKind::FORBIDDEN).detail(detail));
+        }
+        let lease = lease_for(self.lease_seconds)?;
+        let worker = Worker::new(&self.worker).map_err(to_problem)?;
+        Ok(ClaimRequest {
+            queue,
+            worker: worker.owned_by(&caller.key()),
+            max_jobs: bounded("/max", self.max.unwrap_or(1), 1..=MAX_CLAIM)?,
+            lease,
+            wait: wait_for(self.wait_seconds)?.min(api.host.http.max_wait()),
+            kinds: kinds(&self.kinds)?,
+        })
+    }
+}
+
+/// Converts the jobs of a claim that has asked for this lease.
+pub(crate) fn claimed_views(
+    api: &JobsApi,
+    jobs: &[Claimed],
+    lease: Option<Duration>,
+) -> Vec<ClaimedView> {
+    let lease_seconds = lease.unwrap_or(api.remote_workers.lease()).as_secs_f64();
+    jobs.iter().map(|job| view(job, lease_seconds)).collect()
 }
 
 /// Duration of the requested lease.
