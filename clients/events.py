@@ -10,6 +10,7 @@ Json = dict[str, Any]
 
 PRODUCT_FIELDS = ["slug", "former_slug"]
 STOCK_FIELDS = ["product_id"]
+JOB_FIELDS = {"queue": {"type": "string", "description": "The job's queue. `job.dead` does not have it."}}
 INCIDENT_FIELDS = {
     "finding": {"type": ["object", "null"], "description": "Title, status, cause and suggestion; `null` if the incident was deleted."},
     "mitigation": {"type": "object", "description": "The mitigation that has started or ended."},
@@ -52,7 +53,7 @@ def add_union(schemas: Json, name: str, description: str, members: Json) -> None
 def add_events(schemas: Json) -> None:
     change, types = schemas["Change"], schemas["EventType"]["enum"]
     stock = pick(change, STOCK_FIELDS)
-    details = {"product": pick(change, PRODUCT_FIELDS), "stock": stock, "quantity": stock, "incident": INCIDENT_FIELDS}
+    details = {"product": pick(change, PRODUCT_FIELDS), "stock": stock, "quantity": stock, "job": JOB_FIELDS, "incident": INCIDENT_FIELDS}
     resources = dict.fromkeys(name.partition(".")[0] for name in types)
     members = {"NoticeWebhookEvent": record({"type": choice(NOTICES), **ENVELOPE, "data": {"type": "object"}}, {})}
     for resource in resources:

@@ -16,11 +16,14 @@ use stanchion_web::auth::{Caller, Scope, forbidden};
 use utoipa::openapi::{ObjectBuilder, RefOr, Schema, Type};
 use utoipa::{PartialSchema, ToSchema};
 
+use crate::job_filter::{JobFilter, Notification};
 use crate::status::clip;
 use crate::{EventFormat, slack};
 
 pub(crate) const QUANTITY_CHANGED: &str = "quantity.changed";
 const JOB_DEAD: &str = "job.dead";
+const JOB_COMPLETED: &str = "job.completed";
+const JOB_CANCELLED: &str = "job.cancelled";
 const GAP: &str = "feed.gap";
 const TEST: &str = "webhook.test";
 
@@ -32,7 +35,7 @@ enum When {
 }
 
 /// Event types with their topics in the change feed.
-const TYPES: [(&str, &str, When); 28] = [
+const TYPES: [(&str, &str, When); 30] = [
     ("product.created", PRODUCT_TOPIC, When::Kind(Kind::Created)),
     ("product.updated", PRODUCT_TOPIC, When::Kind(Kind::Updated)),
     ("product.deleted", PRODUCT_TOPIC, When::Kind(Kind::Deleted)),
@@ -85,6 +88,8 @@ const TYPES: [(&str, &str, When); 28] = [
     ("order.returned", ORDER_TOPIC, When::State("returned")),
     ("order.updated", ORDER_TOPIC, When::State("updated")),
     (JOB_DEAD, stanchion_jobs::TOPIC, When::Always),
+    (JOB_COMPLETED, stanchion_jobs::COMPLETED_TOPIC, When::Always),
+    (JOB_CANCELLED, stanchion_jobs::CANCELLED_TOPIC, When::Always),
     ("incident.opened", INCIDENT_TOPIC, When::State("opened")),
     (
         "incident.mitigation_started",
@@ -99,11 +104,17 @@ const TYPES: [(&str, &str, When); 28] = [
     ("incident.resolved", INCIDENT_TOPIC, When::State("resolved")),
 ];
 
+/// Whether a [`JobFilter`] decides who gets the events of a type.
+fn is_notification(r#type: &str) -> bool {
+    matches!(r#type, JOB_COMPLETED | JOB_CANCELLED)
+}
+
 /// Returns the scope that the events of a type require. Keys of categories, markets and locales
 /// include the hidden ones.
 fn scope(r#type: &str) -> Option<Scope> {
     Some(match r#type.split_once('.')?.0 {
         "feed" => return None,
+        "job" if is_notification(r#type) => return None,
         "product" | "image" => Scope::CatalogRead,
         "category" | "market" | "locale" => Scope::CatalogWrite,
         "stock" | "quantity" | "reservation" | "order" => Scope::StockRead,
@@ -120,7 +131,7 @@ impl PartialSchema for EventType {
     fn schema() -> RefOr<Schema> {
         ObjectBuilder::new()
             .schema_type(Type::String)
-            .enum_values(Some(Types::all().0))
+            .enum_values(Some(Types::all().names))
             .into()
     }
 }
@@ -128,26 +139,40 @@ impl PartialSchema for EventType {
 impl ToSchema for EventType {}
 
 /// The event types of a webhook.
-pub(crate) struct Types(Vec<&'static str>);
+pub(crate) struct Types {
+    names: Vec<&'static str>,
+    /// The jobs whose notifications it may get; `None` for no jobs.
+    jobs: Option<JobFilter>,
+}
 
 impl Types {
     pub(crate) fn all() -> Self {
-        Self(TYPES.iter().map(|(name, ..)| *name).chain([GAP]).collect())
+        Self {
+            names: TYPES.iter().map(|(name, ..)| *name).chain([GAP]).collect(),
+            jobs: None,
+        }
     }
 
     /// Reads stored names. A damaged one selects no events.
-    pub(crate) fn known(names: &[String]) -> Self {
-        let mut types = Self::all();
-        types
-            .0
-            .retain(|known| names.iter().any(|name| name == known));
-        types
+    pub(crate) fn known(stored: &[String], jobs: Option<JobFilter>) -> Self {
+        let mut names = Self::all().names;
+        names.retain(|known| stored.iter().any(|name| name == known));
+        Self { names, jobs }
+    }
+
+    /// Like [`Types::new`], for a webhook in the configuration, which may see all jobs.
+    pub(crate) fn configured(patterns: &[String]) -> Result<Self, String> {
+        let mut types = Self::new(patterns)?;
+        types.jobs = types.has_notifications().then_some(JobFilter::ALL);
+        Ok(types)
     }
 
     /// Reads names such as `stock.out`, `product.*` and `*`.
     pub(crate) fn new(patterns: &[String]) -> Result<Self, String> {
-        let all = Self::all().0.into_iter();
+        let all = Self::all().names.into_iter();
         let matches = |pattern: &str, name: &str| match pattern.strip_suffix('*') {
+            // These types restrict who can manage a webhook, which a pattern must not do unasked.
+            Some(_) if is_notification(name) => false,
             // An event for almost every sale would flood a receiver that has not asked for it.
             Some("") => name != QUANTITY_CHANGED && !name.starts_with("order."),
             Some(prefix) => prefix.ends_with('.') && name.starts_with(prefix),
@@ -167,15 +192,22 @@ impl Types {
         }
         let is_wanted =
             |name: &&str| *name == GAP || patterns.iter().any(|pattern| matches(pattern, name));
-        Ok(Self(all.filter(is_wanted).collect()))
+        Ok(Self {
+            names: all.filter(is_wanted).collect(),
+            jobs: None,
+        })
     }
 
     pub(crate) fn names(&self) -> Vec<String> {
-        self.0.iter().map(ToString::to_string).collect()
+        self.names.iter().map(ToString::to_string).collect()
     }
 
     pub(crate) fn contains(&self, r#type: &str) -> bool {
-        self.0.contains(&r#type)
+        self.names.contains(&r#type)
+    }
+
+    pub(crate) fn has_notifications(&self) -> bool {
+        self.names.iter().copied().any(is_notification)
     }
 
     /// Checks that a caller may see all these types.
@@ -183,7 +215,11 @@ impl Types {
         if self.contains(JOB_DEAD) {
             caller.require_all_queues()?;
         }
-        let needed: Vec<_> = self.0.iter().filter_map(|name| scope(name)).collect();
+        // This holds whatever the types are by now, because the log and the failed events remain.
+        if let Some(jobs) = &self.jobs {
+            jobs.authorize(caller)?;
+        }
+        let needed: Vec<_> = self.names.iter().filter_map(|name| scope(name)).collect();
         let is_missing = |scope: &Scope| needed.contains(scope) && !caller.scopes.allows(*scope);
         let missing: Vec<_> = Scope::ALL.into_iter().filter(is_missing).collect();
         let Some(first) = missing.first() else {
@@ -217,7 +253,15 @@ impl Types {
                     When::Always => true,
                 }
         })?;
-        self.0.contains(name).then_some(*name)
+        let is_allowed = !is_notification(name) || self.has_job_of(change);
+        (is_allowed && self.contains(name)).then_some(*name)
+    }
+
+    fn has_job_of(&self, change: &Change) -> bool {
+        match (&self.jobs, Notification::of(change)) {
+            (Some(jobs), Some(job)) => jobs.matches(&job),
+            _ => false,
+        }
     }
 }
 
@@ -253,6 +297,9 @@ impl Encoder {
         }
         if let Some(id) = product_id {
             data["product_id"] = id.to_string().into();
+        }
+        if let Some(job) = Notification::of(change) {
+            data["queue"] = job.queue.into();
         }
         if change.topic == INCIDENT_TOPIC {
             let incident = read_incident(store, change.key.parse().unwrap_or_default()).await?;

@@ -205,7 +205,7 @@ fn webhook(
             ..settings
         },
         headers: HeaderMap::new(),
-        types: Types::new(&section.types).map_err(|why| SettingsError::new("types", why))?,
+        types: Types::configured(&section.types).map_err(|why| SettingsError::new("types", why))?,
         encoder: Encoder {
             format: section.format,
             console,

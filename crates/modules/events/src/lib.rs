@@ -4,6 +4,7 @@ mod cloud_event;
 mod decoder;
 mod events;
 mod handlers;
+mod job_filter;
 mod module;
 mod problems;
 mod registry;

@@ -22,7 +22,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use crate::cloud_event::{Encoder, Types};
+use crate::cloud_event::Encoder;
 use crate::webhook::{Definition, Record, Spec, Webhook};
 use crate::{EventFormat, Services};
 pub(crate) use changes::{MAX_OVERLAP, WebhookInput};
@@ -168,6 +168,7 @@ impl Registry {
             let keys = keys.collect::<Result<Vec<_>, BrokerError>>().ok()?;
             Some((secrets.url, keys, headers::parse(&secrets.headers).ok()?))
         });
+        let types = definition.event_types();
         let defect = usable.is_none().then(|| UNREADABLE.to_owned());
         let (url, signing_keys, headers) =
             usable.unwrap_or((definition.origin, Vec::new(), HeaderMap::new()));
@@ -182,7 +183,7 @@ impl Registry {
                 clock: store.clock().clone(),
             },
             headers,
-            types: Types::known(&definition.types),
+            types,
             encoder: Encoder {
                 format: EventFormat::CloudEvents,
                 console: self.rules.console.clone(),

@@ -48,7 +48,8 @@ section! {
         /// HTTP endpoint, or a broker's exchange, queue or topic. Required.
         url: Option<Destination> = None, Url(&["https://", "http://", "amqp://", "amqps://", "kafka://", "sqs://"]);
         /// Event types, such as `stock.out` or `product.*`. `*` omits `order.*` and
-        /// `quantity.changed`, and `feed.gap` is always sent.
+        /// `quantity.changed`, and `feed.gap` is always sent. `job.completed` and `job.cancelled`
+        /// must be listed by name.
         types: Vec<String> = vec!["*".to_owned()], Strings;
         /// Format of the events: CloudEvents, or messages for a Slack-compatible webhook.
         format: EventFormat = EventFormat::CloudEvents, Choice(&["cloudevents", "slack"]);

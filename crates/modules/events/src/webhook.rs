@@ -22,6 +22,7 @@ use metrics::{counter, gauge};
 use stanchion_brokers::{BrokerError, Endpoint, Settings, WebhookClient};
 use stanchion_guard::{Name, Switch};
 use stanchion_http_client::AddressPolicy;
+use stanchion_jobs::{CANCELLED_TOPIC, COMPLETED_TOPIC};
 use stanchion_kernel::{Clock, Timestamp};
 use stanchion_stock::{ORDER_TOPIC, QUANTITY_TOPIC};
 use stanchion_store::{Migrations, Store, StoreError, migrations};
@@ -361,7 +362,10 @@ impl Webhook {
                 let is_wanted = self.spec.types.of(&entry.change).is_some();
                 // These are so frequent that they would crowd out the events of a webhook that does
                 // not get them.
-                let is_frequent = matches!(&*entry.change.topic, QUANTITY_TOPIC | ORDER_TOPIC);
+                let is_frequent = matches!(
+                    &*entry.change.topic,
+                    QUANTITY_TOPIC | ORDER_TOPIC | COMPLETED_TOPIC | CANCELLED_TOPIC
+                );
                 counted += usize::from(is_wanted || !is_frequent);
                 if is_wanted {
                     events += u64::from(counted <= COUNTED_CHANGES);

@@ -8,6 +8,7 @@ mod downloads;
 mod imports;
 mod inbox;
 mod managed;
+mod notifications;
 mod orders;
 mod outages;
 mod proxies;

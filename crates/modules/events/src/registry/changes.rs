@@ -15,6 +15,7 @@ use utoipa::ToSchema;
 
 use super::{Registry, headers};
 use crate::cloud_event::Types;
+use crate::job_filter::JobFilter;
 use crate::problems::conflict;
 use crate::settings::MAX_WINDOW;
 use crate::webhook::{Definition, Record, Secrets};
@@ -48,7 +49,7 @@ pub(crate) struct WebhookInput {
     )]
     url: Option<String>,
     /// Event types, or patterns such as `product.*`. `*` omits `order.*` and `quantity.changed`,
-    /// and `feed.gap` is always sent.
+    /// and `feed.gap` is always sent. `job.completed` and `job.cancelled` must be listed by name.
     #[schema(min_items = 1, example = json!(["product.*", "stock.out"]))]
     types: Vec<String>,
     /// Maximum number of concurrent requests. Without it, a new webhook gets 8, and an existing one
@@ -86,11 +87,14 @@ impl Registry {
                 (host.ids.next().to_string(), Definition::new(caller))
             }
         };
-        Types::known(&old.types).authorize(caller)?;
+        old.event_types().authorize(caller)?;
         let kept = old.secrets(&host.store, &id);
         let mut secrets = kept.clone().unwrap_or_else(|| Secrets::new(&host.store));
         let mut definition = old.clone();
         definition.types = types.names();
+        if types.has_notifications() && old.jobs.is_none() {
+            definition.jobs = Some(JobFilter::readable_by(caller)?);
+        }
         definition.window = input.window.unwrap_or(old.window);
         let new_url = input.url.filter(|url| *url != secrets.url);
         let has_new_url = new_url.is_some();
@@ -183,7 +187,7 @@ impl Registry {
         let host = &self.services.host;
         let (mut tx, records) = self.lock(name).await?;
         let (id, mut definition) = find(&records, name)?;
-        Types::known(&definition.types).authorize(caller)?;
+        definition.event_types().authorize(caller)?;
         let secrets = definition.secrets(&host.store, id);
         let mut secrets = secrets.ok_or_else(|| conflict(super::UNREADABLE))?;
         let previous = std::mem::replace(&mut secrets.current, Secrets::generate(&host.store));
@@ -216,7 +220,7 @@ impl Registry {
     pub(crate) async fn delete(&self, name: &str, caller: &Caller) -> Result<(), Problem> {
         let (mut tx, records) = self.lock(name).await?;
         let (_, definition) = find(&records, name)?;
-        Types::known(&definition.types).authorize_unless_operator(caller)?;
+        definition.event_types().authorize_unless_operator(caller)?;
         Record::delete(&mut tx, name).await?;
         let entry = Entry::new(caller, Action::WebhookDeleted)
             .named_target(name)

@@ -173,8 +173,12 @@ pub(crate) async fn get_webhook(
 /// A new webhook gets all changes after this request. An existing one keeps its secret and its
 /// waiting events. The caller also needs the scopes of the old and the new event types:
 /// `catalog:read` for products and images, `catalog:write` for categories, `stock:read` for stock
-/// and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is safe;
-/// if the response with the secret was lost, rotate the secret.
+/// and reservations, `jobs:read` for `job.dead`, and `ops` for incidents. Repeating the request is
+/// safe; if the response with the secret was lost, rotate the secret.
+///
+/// `job.completed` and `job.cancelled` cover the jobs that the first caller to add them can read:
+/// its own with `jobs:enqueue`, or all with `jobs:admin`, within its queues. From then on, only
+/// callers who can read those jobs can manage the webhook.
 ///
 /// Product events name the slugs of drafts only if the webhook was created with `catalog:write`.
 /// Changing the URL of such a webhook requires that scope too.

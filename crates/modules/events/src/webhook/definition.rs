@@ -11,6 +11,7 @@ use stanchion_store::Store;
 use stanchion_web::auth::{Caller, Scope};
 
 use crate::cloud_event::Types;
+use crate::job_filter::JobFilter;
 use crate::settings::DEFAULT_WINDOW;
 
 /// Purpose of the key that is derived from `auth.secret`.
@@ -32,6 +33,10 @@ pub(crate) struct Definition {
     /// since, had `catalog:write`.
     #[serde(default)]
     pub(crate) reveals_drafts: bool,
+    /// The jobs that the first caller to ask for `job.completed` or `job.cancelled` could read. It
+    /// never changes, because failed events are stored without their jobs' producers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) jobs: Option<JobFilter>,
     /// The part of the URL that responses show.
     pub(crate) origin: String,
     /// Whether the secrets include headers. It is still known when they can no longer be decrypted.
@@ -69,8 +74,13 @@ impl Definition {
             types: Types::all().names(),
             window: DEFAULT_WINDOW,
             created_by: "unknown".to_owned(),
+            jobs: Some(JobFilter::ALL),
             ..Self::default()
         })
+    }
+
+    pub(crate) fn event_types(&self) -> Types {
+        Types::known(&self.types, self.jobs.clone())
     }
 
     pub(crate) fn to_json(&self) -> String {
