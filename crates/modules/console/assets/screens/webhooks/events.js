@@ -6,7 +6,7 @@ import { checkbox } from "../../lib/forms.js";
 /** Every webhook gets this type. */
 const GAP = "feed.gap";
 
-/** A group with a `warning` is so frequent that it is not part of the API's `*`.
+/** A group with a `warning` is not part of the API's `*`.
  * @type {{ title: string, scope: Schemas["Scope"], types: Record<string, string>, warning?: string }[]} */
 const GROUPS = [
   {
@@ -89,6 +89,15 @@ const GROUPS = [
     types: { "quantity.changed": "Quantity changed" },
     warning: "For marketplaces. Even carts send it, so expect many.",
   },
+  {
+    title: "Job notifications",
+    scope: "jobs:enqueue",
+    types: {
+      "job.completed": "Job completed",
+      "job.cancelled": "Job canceled",
+    },
+    warning: "Only for jobs that ask to notify, and that you can read.",
+  },
 ];
 
 /** @type {Record<string, string>} */
@@ -100,9 +109,13 @@ const LABELS = Object.assign(
 /** @param {string} type */
 export const labelOf = (type) => LABELS[type] ?? type;
 
-/** Events about jobs need a key for all queues. @param {(typeof GROUPS)[number]} group */
-const isAllowed = ({ scope }) =>
-  can(scope) && !(scope === "jobs:read" && caller?.queues);
+/** Dead letters need a key for all queues. Notifications are for producers and administrators.
+ * @param {(typeof GROUPS)[number]} group */
+function isAllowed({ scope }) {
+  if (scope === "jobs:read") return can(scope) && !caller?.queues;
+  if (scope === "jobs:enqueue") return can(scope) || can("jobs:admin");
+  return can(scope);
+}
 
 /** Tells whether the key may manage a webhook with these types. @param {string[]} types */
 export const mayManage = (types) =>
@@ -123,7 +136,7 @@ export function summaryOf(types) {
   if (omitted.length === 0) return ["All events"];
   if (rest.length === 0 && omitted.every(({ warning }) => warning)) {
     const names = omitted.map(({ title }) => title.toLowerCase());
-    return [`All events except ${names.join(" and ")}`];
+    return [`All events except ${new Intl.ListFormat("en").format(names)}`];
   }
   return [...complete.map(({ title }) => title), ...rest.map(labelOf)];
 }
