@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use serde_json::value::RawValue;
 use stanchion_jobs::backend::ScheduleRow;
-use stanchion_jobs::cron::Cron;
-use stanchion_jobs::{JobId, Jobs, QueueName, RunAt, Schedule, StoreError, Uuid};
+use stanchion_jobs::cron::{Cron, star_narrows_days};
+use stanchion_jobs::{Invalid, JobId, Jobs, QueueName, RunAt, Schedule, Store, StoreError, Uuid};
 use stanchion_web::auth::ScopeSet;
 use stanchion_web::{Problem, ProblemKind, json};
 use utoipa::ToSchema;
@@ -30,14 +30,16 @@ const RETRY_AFTER: Duration = Duration::from_secs(5);
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ScheduleDefinition {
-    /// Cron expression: minute, hour, day of the month, month and day of the week.
+    /// Cron expression: minute, hour, day of the month, month and day of the week. A step must not
+    /// be larger than its field's number of values. If one of the two day fields starts with `*`, a
+    /// day has to match both, and otherwise only one of them.
     #[schema(max_length = 128, example = "30 6 * * MON-FRI")]
     cron: String,
     /// IANA time zone of the expression; default `UTC`.
     #[serde(default = "utc")]
     #[schema(example = "Europe/Berlin")]
     time_zone: String,
-    /// Job to enqueue, as for `POST /v1/jobs` but without `run_at`.
+    /// Job to enqueue, as for `POST /v1/jobs` but without `run_at` and `after`.
     pub(crate) job: JobInput,
 }
 
@@ -46,9 +48,16 @@ fn utc() -> String {
 }
 
 impl ScheduleDefinition {
-    pub(crate) fn cron(&self) -> Result<Cron, Problem> {
-        let cron = Cron::parse(&self.cron).and_then(|cron| cron.in_time_zone(&self.time_zone));
-        cron.map_err(to_problem)
+    pub(crate) fn cron(&self) -> Result<Cron, Invalid> {
+        Cron::parse_lenient(&self.cron)?.in_time_zone(&self.time_zone)
+    }
+
+    /// Says why the schedule does not run at the times that its author expects.
+    pub(crate) fn warning(&self) -> Option<String> {
+        match self.cron() {
+            Ok(cron) => cron.warning(),
+            Err(error) => Some(format!("the schedule does not run: {error}")),
+        }
     }
 }
 
@@ -81,23 +90,36 @@ pub(crate) fn keep_omitted(sent: &str, stored: Option<&str>) -> Result<String, P
     serde_json::to_string(&merged).map_err(|_| ProblemKind::INTERNAL.into())
 }
 
-/// Checks a schedule by the rules for jobs of a caller with these scopes.
-pub(crate) fn parse(
-    row: ScheduleRow,
+/// Checks a schedule that a caller wants to store. Unlike for an existing schedule, a warning about
+/// its expression is an error.
+pub(crate) fn check_new(
+    row: &ScheduleRow,
     own_kinds: &OwnKinds,
     scopes: &ScopeSet,
-) -> Result<Schedule, Problem> {
+) -> Result<(), Problem> {
+    parse(row.clone(), own_kinds, scopes)?;
+    let definition: ScheduleDefinition = json::parse(row.definition.as_bytes())?;
+    Cron::parse(&definition.cron).map_err(to_problem)?;
+    Ok(())
+}
+
+/// Checks a schedule by the rules for jobs of a caller with these scopes.
+fn parse(row: ScheduleRow, own_kinds: &OwnKinds, scopes: &ScopeSet) -> Result<Schedule, Problem> {
     if row.definition.len() > MAX_DEFINITION_BYTES {
         let message = format!("a schedule must have at most {MAX_DEFINITION_BYTES} bytes");
         return Err(Problem::invalid("/job", message));
     }
     let parsed: ScheduleDefinition = json::parse(row.definition.as_bytes())?;
-    let cron = parsed.cron()?;
+    let cron = parsed.cron().map_err(to_problem)?;
     let job = parsed.job.into_job(JobId(Uuid::nil()), own_kinds, scopes);
     let job = job.map_err(|problem| problem.within("/job"))?;
     if matches!(job.run_at, RunAt::At(_)) {
         let message = "must not be set in a schedule";
         return Err(Problem::invalid("/job/run_at", message));
+    }
+    if !job.after.is_empty() {
+        let message = "must not be set in a schedule";
+        return Err(Problem::invalid("/job/after", message));
     }
     Ok(Schedule::from_row(row, cron, job))
 }
@@ -127,6 +149,30 @@ pub fn check_schedules(settings: &JobsSection, own_kinds: &OwnKinds) -> anyhow::
         }
     }
     Ok(())
+}
+
+/// Returns the names of the configured and stored schedules for which [`star_narrows_days`] holds.
+/// It can read the schema of every release.
+///
+/// # Errors
+/// Errors of the database.
+pub async fn schedules_with_narrowed_days(
+    store: &Store,
+    settings: &JobsSection,
+) -> Result<Vec<String>, StoreError> {
+    let mut stored = stanchion_jobs::open(store).schedules().await?;
+    stored.retain(|row| {
+        settings
+            .schedules
+            .iter()
+            .all(|entry| entry.name != row.name)
+    });
+    let is_narrowed = |row: &ScheduleRow| {
+        serde_json::from_str::<ScheduleDefinition>(&row.definition)
+            .is_ok_and(|definition| star_narrows_days(&definition.cron))
+    };
+    let narrowed = configured(settings).chain(stored).filter(is_narrowed);
+    Ok(narrowed.map(|row| row.name).collect())
 }
 
 /// Describes a problem in one line.
@@ -170,7 +216,11 @@ impl Schedules {
     /// Enqueues the due jobs now, and then at the start of each minute by the database's clock.
     pub(crate) async fn run(self) {
         let mut configured = self.parsed(self.configured.to_vec());
+        let mut has_warned = false;
         loop {
+            if !has_warned {
+                has_warned = self.log_warnings().await.is_ok();
+            }
             let pause = self.run_once(&mut configured).await;
             let pause = pause.unwrap_or_else(|error| {
                 metrics::counter!("stanchion_jobs_failures_total", "call" => "fire").increment(1);
@@ -179,6 +229,20 @@ impl Schedules {
             });
             tokio::time::sleep(pause).await;
         }
+    }
+
+    /// Logs the warnings about all schedules. Once is enough, because nobody can add a schedule
+    /// with a warning while the server runs.
+    async fn log_warnings(&self) -> Result<(), StoreError> {
+        let stored = self.stored().await?;
+        for row in self.configured.iter().chain(&stored) {
+            let definition = serde_json::from_str::<ScheduleDefinition>(&row.definition).ok();
+            if let Some(warning) = definition.as_ref().and_then(ScheduleDefinition::warning) {
+                let schedule = row.name.as_str();
+                tracing::warn!(schedule, warning, "correct the schedule's cron expression");
+            }
+        }
+        Ok(())
     }
 
     /// Returns the time until the next minute. The error of one schedule does not stop the others.

@@ -43,6 +43,17 @@ fn matches_follow_the_rules_of_cron() {
             "2026-02-01T00:00:00Z",
             "2026-02-06T12:00 2026-02-13T12:00",
         ),
+        // Both have to match if one of them starts with `*`.
+        (
+            "17 3 1-7 * */7",
+            "2026-01-01T00:00:00Z",
+            "2026-01-04T03:17 2026-02-01T03:17",
+        ),
+        (
+            "0 0 */2 * MON",
+            "2026-01-01T00:00:00Z",
+            "2026-01-05T00:00 2026-01-19T00:00",
+        ),
         (
             "0 0 * * 7",
             "2026-01-01T00:00:00Z",
@@ -104,6 +115,54 @@ fn invalid_expressions_are_rejected() {
 }
 
 #[test]
+fn a_step_is_at_most_the_number_of_values_of_its_field() {
+    assert_eq!(
+        Cron::parse("*/60 */24 */31 */12 */7").unwrap().warning(),
+        None
+    );
+    for (text, field) in [
+        ("*/61 * * * *", "minute"),
+        ("5,10-50/90 * * * *", "minute"),
+        ("0 */25 * * *", "hour"),
+        ("0 0 */32 * *", "day-of-month"),
+        ("0 0 1 JAN-DEC/13 *", "month"),
+        ("0 0 * * */8", "day-of-week"),
+    ] {
+        let warning = Cron::parse_lenient(text).unwrap().warning().unwrap();
+        assert!(warning.contains(&format!("the {field} field")), "{warning}");
+        assert!(matches!(Cron::parse(text), Err(Invalid::Cron(why)) if why == warning));
+    }
+    let hourly = Cron::parse_lenient("*/90 * * * *").unwrap();
+    let next = hourly.next_after(at("2026-01-01T00:00:00Z"));
+    assert_eq!(next, Some(at("2026-01-01T01:00:00Z")));
+}
+
+#[test]
+fn a_star_narrows_the_days_only_beside_another_restricted_day_field() {
+    // The last one has no day left.
+    for text in [
+        "17 3 1-7 * */7",
+        "0 0 */2 * MON",
+        "0 0 */1 * 1-5",
+        "0 0 30 2 */2",
+    ] {
+        assert!(star_narrows_days(text), "{text}");
+    }
+    for text in [
+        "0 0 */2 * *",
+        "0 0 */2 * ?",
+        "*/5 * * * MON",
+        "0 12 13 * FRI",
+        "0 0 */1 * 0-6",
+        "0 0 */2 * +MON",
+        "0 0 */0 * MON",
+        "@weekly",
+    ] {
+        assert!(!star_narrows_days(text), "{text}");
+    }
+}
+
+#[test]
 fn the_last_missed_match_is_due_and_none_is_due_twice() {
     let cron = Cron::parse("0 * * * *").unwrap();
     let fired = at("2026-01-01T10:00:00Z");
@@ -157,7 +216,7 @@ fn daylight_saving_time_neither_drops_nor_repeats_a_fixed_time() {
 proptest! {
     #[test]
     fn every_match_is_due_until_the_next(
-        minute in 0..60_u8, hour in 0..24_u8, step in 1..30_u8, seconds in 0..4_000_000_000_i64, micros in 0..1_000_000_i64,
+        minute in 0..60_u8, hour in 0..24_u8, step in 1..=24_u8, seconds in 0..4_000_000_000_i64, micros in 0..1_000_000_i64,
     ) {
         for text in [format!("{minute} {hour} * * *"), format!("{minute} */{step} * * 1,3"), format!("*/{step} * */2 * *")] {
             let cron = Cron::parse(&text).unwrap();

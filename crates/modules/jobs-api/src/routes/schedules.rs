@@ -15,7 +15,7 @@ use utoipa::ToSchema;
 
 use crate::api::{JobsApi, only_producer};
 use crate::problems::{DeleteScheduleProblems, JobProblem, PutScheduleProblems};
-use crate::schedules::{ScheduleDefinition, keep_omitted, parse};
+use crate::schedules::{ScheduleDefinition, check_new, keep_omitted};
 
 /// Attempts to store a schedule that other requests are changing too.
 const ATTEMPTS: usize = 8;
@@ -33,6 +33,8 @@ pub(crate) struct ScheduleView {
     /// Next time at which a job is enqueued.
     #[schema(value_type = Option<String>, format = DateTime)]
     next_run_at: Option<Timestamp>,
+    /// What is wrong with the schedule's times, such as a step that is too large; usually `null`.
+    warning: Option<String>,
 }
 
 /// All schedules of the caller.
@@ -47,11 +49,13 @@ fn view(row: ScheduleRow, now: Timestamp) -> ScheduleView {
     let cron = definition
         .as_ref()
         .and_then(|definition| definition.cron().ok());
+    let warning = definition.as_ref().and_then(ScheduleDefinition::warning);
     ScheduleView {
         name: row.name,
         definition: definition.and(RawValue::from_string(row.definition).ok()),
         producer: row.producer,
         next_run_at: cron.and_then(|cron| cron.next_after(now)),
+        warning,
     }
 }
 
@@ -108,7 +112,7 @@ pub(crate) async fn put_schedule(
             producer: producer.clone(),
             fired: now,
         };
-        parse(row.clone(), &api.own_kinds, &caller.scopes)?;
+        check_new(&row, &api.own_kinds, &caller.scopes)?;
         caller.require_queue(&queue_of(&row))?;
         if old.is_some() && replaces.is_none() {
             return Err(conflict().detail("a schedule with this name belongs to other credentials"));

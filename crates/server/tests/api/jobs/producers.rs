@@ -19,6 +19,7 @@ on_both_databases! {
     a_producer_reads_the_result_of_its_own_job_only
     a_schedule_belongs_to_its_key_and_enqueues_its_job
     concurrent_updates_of_a_schedule_keep_omitted_fields
+    a_stored_schedule_with_too_large_a_step_runs_with_a_warning
 }
 
 async fn a_producer_reads_the_result_of_its_own_job_only(client: Client) {
@@ -33,7 +34,7 @@ async fn a_producer_reads_the_result_of_its_own_job_only(client: Client) {
         let body = merged(fence(&job), &json!({"result": result}));
         client.report(&job, "complete", body)
     };
-    complete(json!("x".repeat(4095)))
+    complete(json!("x".repeat(65_535)))
         .invalid_at("/result")
         .await;
     complete(json!({"pages": 3})).ok().await;
@@ -98,9 +99,14 @@ async fn a_schedule_belongs_to_its_key_and_enqueues_its_job(client: Client) {
     let job = |more| json!({"job": merged(json!({"kind": "greet", "queue": "mail"}), &more)});
     for (more, pointer) in [
         (json!({"cron": "* * 30 2 *"}), "/cron"),
+        (json!({"cron": "*/90 * * * *"}), "/cron"),
         (json!({"time_zone": "../etc/passwd"}), "/time_zone"),
         (job(json!({"queue": "images"})), "/job/queue"),
         (job(json!({"run_at": Timestamp::default()})), "/job/run_at"),
+        (
+            job(json!({"after": ["01973c1e-5a0b-7c3e-9f0e-6d2b8a4c1f57"]})),
+            "/job/after",
+        ),
         (job(json!({"args": "x".repeat(70_000)})), "/job"),
         (job(json!({"args": "x".repeat(4096)})), "/job"),
     ] {
@@ -127,6 +133,36 @@ async fn a_schedule_belongs_to_its_key_and_enqueues_its_job(client: Client) {
     }
     let path = format!("/v1/jobs/{}", id_of(&missed(&client, row).await));
     world.get_as(own, &path).fetch().ok().await;
+}
+
+async fn a_stored_schedule_with_too_large_a_step_runs_with_a_warning(client: Client) {
+    let own = &client.worker;
+    let correct = put(&client, own, json!({})).ok().await;
+    assert_eq!(correct["warning"], Value::Null);
+    let mut row = client.world.job_store.schedules().await.unwrap().remove(0);
+    let delete = client.world.request(Method::DELETE, "/v1/schedules/yearly");
+    assert_eq!(delete.bearer_auth(own).status().await, 204);
+    row.definition = row.definition.replace("0 0 1 1 *", "*/90 0 1 1 *");
+    assert_eq!(missed(&client, row).await["kind"], "greet");
+    let listed = client.get("/v1/schedules").await;
+    assert_contains(&listed["items"][0]["warning"].to_string(), "the step 90");
+    assert_eq!(listed["items"][0]["next_run_at"], correct["next_run_at"]);
+    assert_eq!(put(&client, own, json!({})).ok().await, correct);
+}
+
+#[tokio::test]
+async fn a_configured_schedule_with_too_large_a_step_is_accepted_with_a_warning() {
+    let settings = "[[jobs.schedules]]\nname = 'sync'\ncron = '*/90 * * * *'\njob = { kind = 'greet', queue = 'mail' }";
+    let jobs = stanchion::config::parse(settings, []).unwrap().jobs;
+    stanchion_jobs_api::check_schedules(&jobs, &stanchion::modules::job_kinds()).unwrap();
+    let options = Options {
+        settings,
+        ..Options::default()
+    };
+    let client = Client::new(World::with(options).await).await;
+    let listed = client.get("/v1/schedules").await;
+    assert_contains(&listed["items"][0]["warning"].to_string(), "the step 90");
+    assert!(listed["items"][0]["next_run_at"].is_string());
 }
 
 #[tokio::test]

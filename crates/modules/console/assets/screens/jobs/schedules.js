@@ -8,6 +8,7 @@ import {
   button,
   card,
   empty,
+  notice,
   region,
   table,
   time,
@@ -76,7 +77,13 @@ export function schedules(view) {
     api.get("/v1/schedules", { signal });
   const list = region(view, {
     load,
-    render: ({ items }) => table(columns, items, none),
+    render: ({ items }) => [
+      items.map(
+        ({ name, warning }) =>
+          warning && notice("warn", `Check “${name}”: ${warning}.`),
+      ),
+      table(columns, items, none),
+    ],
     every: 4000,
   });
   const add = button("New schedule", () => create().then(list.refresh), {
