@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use stanchion_guard::REGISTRY;
+use stanchion_jobs_api::schedules_with_narrowed_days;
 use stanchion_store::{Backend, Store, StoreConfig, StoreError, Upgrade};
 use tempfile::TempDir;
 
@@ -12,6 +13,10 @@ use crate::commands::Session;
 use crate::config::{Config, PoolerWord};
 use crate::modules::MIGRATIONS;
 use crate::{permissions, secret};
+
+/// The first migration of the job tables after release 0.4. Up to that release, only a plain `*`
+/// made a schedule's day match both day fields.
+const FIRST_STEP_WITH_VIXIE_DAYS: i64 = 9;
 
 /// Effect of a missing SQLite database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -109,12 +114,17 @@ async fn prepare(session: &Session, store: Store) -> anyhow::Result<Store> {
         Backend::Postgres(_) => session.config.database.auto_migrate,
     };
     if migrates {
+        // If the database has a real problem, the upgrade reports it.
+        let schedules = changed_schedules(session, &store).await.unwrap_or_default();
         let Upgrade { applied, copy } = upgrade(&store).await?;
         if applied > 0 {
             tracing::info!(applied, "migrated the schema");
         }
         if let Some(copy) = copy {
             tracing::info!("{}", describe_copy(&copy));
+        }
+        for name in schedules {
+            tracing::warn!("{}", describe_changed_schedule(&name));
         }
     } else {
         store.check_schema(&MIGRATIONS).await?;
@@ -135,6 +145,33 @@ pub(crate) async fn upgrade(store: &Store) -> Result<Upgrade, StoreError> {
         tracing::warn!(%error, "the stopped servers count as running for a few more seconds");
     }
     Ok(upgrade)
+}
+
+/// Returns the names of the schedules that will run on other days after the upgrade. Call it before
+/// [`upgrade`].
+pub(crate) async fn changed_schedules(
+    session: &Session,
+    store: &Store,
+) -> Result<Vec<String>, StoreError> {
+    let pending = store.pending_migrations(&MIGRATIONS).await?;
+    let is_pending = |version: i64| {
+        pending.iter().any(|migration| {
+            migration.component == stanchion_jobs::MIGRATIONS.component
+                && migration.step.version == version
+        })
+    };
+    let is_new_database = is_pending(1);
+    if is_new_database || !is_pending(FIRST_STEP_WITH_VIXIE_DAYS) {
+        return Ok(Vec::new());
+    }
+    schedules_with_narrowed_days(store, &session.config.jobs).await
+}
+
+pub(crate) fn describe_changed_schedule(name: &str) -> String {
+    format!(
+        "the schedule `{name}` runs on fewer days in this release: if one of its day fields starts \
+         with `*`, a day has to match both. To keep its days, replace that `*` with a range"
+    )
 }
 
 pub(crate) fn describe_copy(copy: &Path) -> String {

@@ -15,6 +15,6 @@ mod worker_demand;
 pub use api::JobsApi;
 pub use intake::{JobRequest, OwnKind, OwnKinds, PolicyInput, Refusal};
 pub use problems::{JobProblem, to_problem};
-pub use schedules::check_schedules;
+pub use schedules::{check_schedules, schedules_with_narrowed_days};
 pub use settings::{JobsSection, ScheduleEntry};
 pub use worker::{Duty, Work};

@@ -37,10 +37,11 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
 
 async fn migrate(arguments: &Arguments, session: &Session) -> anyhow::Result<()> {
     let store = database::connect(session, IfMissing::Create).await?;
+    let schedules = database::changed_schedules(session, &store).await?;
     let Upgrade { applied, copy } = database::upgrade(&store).await?;
     if arguments.json {
         let copy = copy.map(|path| path.display().to_string());
-        print_json(&json!({ "applied": applied, "copy": copy }))?;
+        print_json(&json!({ "applied": applied, "copy": copy, "changed_schedules": schedules }))?;
         return Ok(());
     }
     print(match applied {
@@ -51,11 +52,22 @@ async fn migrate(arguments: &Arguments, session: &Session) -> anyhow::Result<()>
     if let Some(copy) = copy {
         print(database::describe_copy(&copy))?;
     }
+    print_changed_schedules(&schedules)
+}
+
+fn print_changed_schedules(names: &[String]) -> anyhow::Result<()> {
+    for name in names {
+        print(database::describe_changed_schedule(name))?;
+    }
     Ok(())
 }
 
 async fn list(arguments: &Arguments, session: &Session) -> anyhow::Result<()> {
-    let (pending, copy) = plan(session).await?;
+    let Plan {
+        pending,
+        copy,
+        changed_schedules,
+    } = plan(session).await?;
     let copy = copy.map(|path| path.display().to_string());
     if arguments.json {
         let describe = |migration: &PendingMigration| {
@@ -65,7 +77,9 @@ async fn list(arguments: &Arguments, session: &Session) -> anyhow::Result<()> {
             })
         };
         let pending: Vec<_> = pending.iter().map(describe).collect();
-        print_json(&json!({ "pending": pending, "copy": copy }))?;
+        print_json(
+            &json!({ "pending": pending, "copy": copy, "changed_schedules": changed_schedules }),
+        )?;
         return Ok(());
     }
     if pending.is_empty() {
@@ -77,11 +91,20 @@ async fn list(arguments: &Arguments, session: &Session) -> anyhow::Result<()> {
     for migration in pending {
         print(format_args!("would apply {migration}"))?;
     }
-    Ok(())
+    print_changed_schedules(&changed_schedules)
 }
 
-/// Returns the missing steps, and the path to which an SQLite database would be copied.
-async fn plan(session: &Session) -> anyhow::Result<(Vec<PendingMigration>, Option<PathBuf>)> {
+/// What the command would do.
+struct Plan {
+    /// The missing steps.
+    pending: Vec<PendingMigration>,
+    /// Path to which an SQLite database would be copied.
+    copy: Option<PathBuf>,
+    /// Names of the schedules that would run on other days.
+    changed_schedules: Vec<String>,
+}
+
+async fn plan(session: &Session) -> anyhow::Result<Plan> {
     let store = match database::connect(session, IfMissing::Fail).await {
         Err(error) if matches!(error.downcast_ref(), Some(StoreError::Missing(_))) => {
             eprintln!("note: {} does not exist yet", session.config.database.url);
@@ -94,11 +117,20 @@ async fn plan(session: &Session) -> anyhow::Result<(Vec<PendingMigration>, Optio
                         .map(|step| PendingMigration { component, step }),
                 );
             }
-            return Ok((all, None));
+            return Ok(Plan {
+                pending: all,
+                copy: None,
+                changed_schedules: Vec::new(),
+            });
         }
         connected => connected?,
     };
     let pending = store.pending_migrations(&MIGRATIONS).await?;
     let copy = store.upgrade_copy_path().filter(|_| !pending.is_empty());
-    Ok((pending, copy))
+    let changed_schedules = database::changed_schedules(session, &store).await?;
+    Ok(Plan {
+        pending,
+        copy,
+        changed_schedules,
+    })
 }

@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 use stanchion_store::Store;
-use stanchion_testkit::{assert_contains, on_both_databases};
+use stanchion_testkit::{assert_contains, assert_lacks, in_repository, on_both_databases};
 
-use crate::process::{Arguments as _, DEADLINE, assert_exit, fail, finish};
+use crate::process::{Arguments as _, DEADLINE, assert_exit, fail, finish, succeed};
 use crate::site::Site;
 
 on_both_databases! {
@@ -92,6 +92,28 @@ async fn a_dry_run_lists_the_steps_and_changes_nothing() {
         &format!("{COPY}\nwould apply incident/0001_init\n"),
     );
     assert!(read() == before && !site.has(COPY));
+}
+
+#[tokio::test]
+async fn an_upgrade_names_the_schedules_whose_days_change() {
+    let site = Site::new();
+    let old = std::fs::read(in_repository("compatibility/releases/0.4.0/sqlite/shop.db"));
+    site.write("shop.db", old.expect("a database"));
+    let store_schedule = r#"INSERT INTO stanchion_jobs.schedules (name, definition, producer, fired_us)
+        VALUES ('stored', '{"cron":"17 3 1-7 * */7","job":{"kind":"scrub","queue":"disks"}}', 'key:1', 0)"#;
+    site.execute(store_schedule).await;
+    let config = "[[jobs.schedules]]\nname = 'configured'\ncron = '0 0 */2 * MON'\njob = { kind = 'scrub', queue = 'disks' }";
+    let run = |arguments: &'static [&'static str]| succeed(site.configured(config).args(arguments));
+
+    let plan = run(&["migrate", "--dry-run", "--json"]).await;
+    let plan: Value = serde_json::from_str(&plan).expect("JSON");
+    assert_eq!(plan["changed_schedules"], json!(["configured", "stored"]));
+    for arguments in [DRY_RUN, &["migrate"]] {
+        let printed = run(arguments).await;
+        assert_contains(&printed, "`configured` runs on fewer days");
+        assert_contains(&printed, "`stored` runs on fewer days");
+    }
+    assert_lacks(&run(&["migrate"]).await, "fewer days");
 }
 
 #[tokio::test]
