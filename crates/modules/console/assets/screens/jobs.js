@@ -17,7 +17,7 @@ import {
 import { brokers } from "./jobs/brokers.js";
 import { jobPage } from "./jobs/job.js";
 import { deadLetters, jobList } from "./jobs/list.js";
-import { loadSwitches, pauseColumn } from "./jobs/pause.js";
+import { loadSwitches, queuePauseColumn } from "./jobs/pause.js";
 import { schedules } from "./jobs/schedules.js";
 
 /** @type {{ path: string, title: string, scope: Schemas["Scope"], render: (view: View) => Child }[]} */
@@ -74,7 +74,7 @@ function queues(view) {
   const load = (/** @type {AbortSignal} */ signal) =>
     Promise.all([api.get("/v1/queues", { signal }), loadSwitches(signal)]);
   /** @param {Awaited<ReturnType<typeof load>>} data @returns {Child} */
-  function render([{ items, rates, backlog, in_flight }, switches]) {
+  function render([{ items, rates, paused, backlog, in_flight }, switches]) {
     const sum = (/** @type {"retrying" | "dead"} */ name) =>
       items.reduce((total, queue) => total + queue[name], 0);
     const totals = {
@@ -86,10 +86,9 @@ function queues(view) {
     const stats = Object.entries(totals).map(([label, count]) =>
       stat(label, number(count)),
     );
-    const pause = pauseColumn(
-      switches,
-      (/** @type {Schemas["Queue"]} */ { queue }) => `queue.${queue}`,
-      element.refresh,
+    const pause = queuePauseColumn(paused, switches, element.refresh);
+    const pausedWithoutJobs = paused.filter(
+      ({ queue }) => !items.some((row) => row.queue === queue),
     );
     const none = card(
       {},
@@ -105,6 +104,14 @@ function queues(view) {
         .filter((row) => row.blocking_seconds >= LONG_BLOCK_SECONDS)
         .map(blockingNotice),
       table([...QUEUE_COLUMNS, pause], items, none),
+      pausedWithoutJobs.length > 0 &&
+        card(
+          { title: "Paused queues without jobs" },
+          table(
+            [{ title: "Queue", cell: ({ queue }) => queue }, pause],
+            pausedWithoutJobs,
+          ),
+        ),
       rates?.length > 0 && card({ title: "Rates" }, table(RATE_COLUMNS, rates)),
     ];
   }

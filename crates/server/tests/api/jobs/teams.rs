@@ -13,6 +13,7 @@ on_both_databases! {
     a_limited_key_reaches_no_job_of_another_queue
     a_limited_key_can_name_only_its_own_queue
     a_limited_key_reaches_no_schedule_or_switch_of_another_queue
+    a_key_without_ops_sees_the_pauses_of_its_queues
 }
 
 /// Creates a key with all scopes for the queue `billing`.
@@ -102,8 +103,7 @@ async fn a_limited_key_reaches_no_job_of_another_queue(client: Client) {
         assert_eq!(step["jobs"], json!([]), "{action} {body}");
     }
     assert_eq!(get("/v1/jobs").read_json().await["items"], json!([]));
-    let nothing =
-        json!({"backlog": 0, "in_flight": 0, "workers_wanted": 0.0, "items": [], "rates": []});
+    let nothing = json!({"backlog": 0, "in_flight": 0, "workers_wanted": 0.0, "items": [], "rates": [], "paused": []});
     assert_eq!(get("/v1/queues").read_json().await, nothing);
     assert_eq!(client.get("/v1/jobs").await, before);
 }
@@ -221,4 +221,30 @@ async fn a_limited_key_reaches_no_schedule_or_switch_of_another_queue(client: Cl
     assert_eq!(listed["items"], json!([own]));
     assert_eq!(delete("/v1/schedules/own").status().await, 204);
     assert_eq!(client.count("/v1/schedules").await, 1);
+}
+
+async fn a_key_without_ops_sees_the_pauses_of_its_queues(client: Client) {
+    let admin = client.world.key(&Scope::ALL).await;
+    let put = |path: &str, body: Value| {
+        let request = client.world.request(Method::PUT, path);
+        request.bearer_auth(&admin).json(&body).fetch().ok()
+    };
+    let paused = |queue: &str| json!({"queue": queue, "switch": format!("queue.{queue}")});
+    put("/v1/switches/queue.mail", json!({"enabled": false})).await;
+    let pause =
+        json!({"switch": "queue.billing", "enabled": false, "reason": "test", "ttl_seconds": 600});
+    put("/v1/mitigations/billing", pause).await;
+
+    let all = client.get("/v1/queues").await;
+    assert_eq!(all["items"], json!([]));
+    assert_eq!(all["paused"], json!([paused("billing"), paused("mail")]));
+    let one = client.get("/v1/queues?queue=mail").await;
+    assert_eq!(one["paused"], json!([paused("mail")]));
+    let key = billing(&client).await;
+    let own = client.world.get_as(&key, "/v1/queues").read_json().await;
+    assert_eq!(own["paused"], json!([paused("billing")]));
+
+    put("/v1/switches/queue.mail", json!({"enabled": true})).await;
+    let resumed = client.get("/v1/queues").await;
+    assert_eq!(resumed["paused"], json!([paused("billing")]));
 }

@@ -67,3 +67,20 @@ export function pauseColumn(switches, nameOf, changed) {
   }
   return { title: "Actions", kind: "actions", cell };
 }
+
+/** Like `pauseColumn`, but also shows the pauses that the user cannot end here.
+ * @param {Schemas["PausedQueue"][]} paused @param {Schemas["Switch"][] | null} switches @param {() => unknown} changed
+ * @returns {Columns<{ queue: string }>[number]} */
+export function queuePauseColumn(paused, switches, changed) {
+  /** @param {{ queue: string }} row */
+  const nameOf = ({ queue }) => `queue.${queue}`;
+  const column = pauseColumn(switches, nameOf, changed);
+  /** @param {{ queue: string }} row @returns {Child} */
+  function cell(row) {
+    const cause = paused.find(({ queue }) => queue === row.queue)?.switch;
+    if (cause === nameOf(row))
+      return switches ? column.cell(row) : badge("Paused", "warn");
+    return [cause && badge(`Paused by ${cause}`, "warn"), column.cell(row)];
+  }
+  return { ...column, cell };
+}

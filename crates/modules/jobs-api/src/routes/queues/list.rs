@@ -1,9 +1,11 @@
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
+use stanchion_guard::Switch;
 use stanchion_jobs::queue_stats::{Quantiles, QueueStats};
 use stanchion_jobs::{Priority, QueueName};
 use stanchion_web::auth::Caller;
@@ -30,14 +32,27 @@ pub(crate) struct QueueList {
     in_flight: u64,
     /// Number of workers that the load requires, with the given `drain_seconds` and `slots`. It is
     /// not rounded. It is 0 if no job has arrived, waited or run for 30 seconds. Parked jobs count
-    /// as one running job. Blocked jobs count as far as their concurrency keys let them run, and a
-    /// queue with a rate needs no more workers than the rate keeps busy.
+    /// as one running job. Blocked jobs count as far as their concurrency keys let them run, and
+    /// not at all while they wait for the jobs in their `after`. A queue with a rate needs no more
+    /// workers than the rate keeps busy.
     workers_wanted: f64,
     /// Queues with waiting, blocked, running, parked, dead or recently completed jobs, one item for
     /// each queue and priority.
     items: Vec<QueueView>,
     /// Queues that have a rate, with or without jobs.
     rates: Vec<RatedQueue>,
+    /// Queues from which no jobs are claimed, by name. A queue that its own switch pauses is listed
+    /// with or without jobs.
+    paused: Vec<PausedQueue>,
+}
+
+/// Queue from which no jobs are claimed. Jobs can still be enqueued.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct PausedQueue {
+    queue: String,
+    /// Switch that pauses the queue: `queue.NAME`, or `read-only` for a queue whose jobs write to
+    /// the catalog.
+    switch: String,
 }
 
 /// State of the jobs of one priority in a queue.
@@ -62,8 +77,8 @@ pub(crate) struct QueueView {
     in_flight: u64,
     /// Number of jobs without a worker that supports their kind, counted up to 10,000.
     parked: u64,
-    /// Number of jobs that are due but wait for a slot of their concurrency key, counted up to
-    /// 10,000. They are not part of `backlog`.
+    /// Number of jobs that are due but wait for a slot of their concurrency key or for the jobs in
+    /// their `after`, counted up to 10,000. They are not part of `backlog`.
     blocked: u64,
     /// Time since the oldest of them became due. It also grows while a long wait list is moving.
     oldest_blocked_age_seconds: f64,
@@ -133,7 +148,9 @@ pub(crate) async fn list_queues(
         .await
         .map_err(to_problem)?;
     let mut rates = api.jobs.job_store().rates().await?;
+    let mut paused = pausing_switches(&api, &queues);
     if let Some(wanted) = &target.queues {
+        paused.retain(|(queue, _)| wanted.contains(queue));
         rates.retain(|(queue, _)| wanted.contains(queue));
         queues.retain(|stats| wanted.contains(&stats.depth.queue));
     }
@@ -144,7 +161,43 @@ pub(crate) async fn list_queues(
         workers_wanted: api.worker_demand.concurrent_jobs(target).await? / f64::from(slots),
         items: queues.iter().map(view).collect(),
         rates: rates.into_iter().map(RatedQueue::from).collect(),
+        paused: paused
+            .into_iter()
+            .map(|(queue, switch)| PausedQueue {
+                queue: queue.to_string(),
+                switch: switch.to_string(),
+            })
+            .collect(),
     }))
+}
+
+/// Finds the paused queues among those that have jobs or a switch, each with the switch that pauses
+/// it.
+fn pausing_switches(api: &JobsApi, with_jobs: &[QueueStats]) -> Vec<(QueueName, Switch)> {
+    let mitigations = &api.host.guard.mitigations;
+    let mut names: BTreeSet<String> = with_jobs
+        .iter()
+        .map(|stats| stats.depth.queue.to_string())
+        .collect();
+    for switch in mitigations.switches() {
+        if let Switch::Queue(name) = switch {
+            names.insert(name.to_string());
+        }
+    }
+    let paused = names.into_iter().filter_map(|name| {
+        let queue: QueueName = name.parse().ok()?;
+        let own = Switch::Queue(name.parse().ok()?);
+        if !mitigations.switch(&own).is_enabled {
+            return Some((queue, own));
+        }
+        let stopping = api
+            .own_kinds
+            .stopping_switches(&queue)
+            .find(|switch| mitigations.switch(switch).is_enabled)?
+            .clone();
+        Some((queue, stopping))
+    });
+    paused.collect()
 }
 
 fn in_range(name: &str, value: u32, max: u32) -> Result<u32, Problem> {

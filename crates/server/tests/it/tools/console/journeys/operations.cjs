@@ -218,8 +218,11 @@ exports.jobs = async (user) => {
     rate: { tokens: 10, period_seconds: 60 },
     burst: 5,
   });
+  await user.api("PUT", "/v1/switches/queue.postcards", { enabled: false });
   await user.link("Queues").click();
   await user.sees("10 per minute", user.row("labels"));
+  await user.press("Resume", user.row("postcards"));
+  await user.row("postcards").waitFor({ state: "detached" });
   await user.link("30").waitFor();
   await user.audit();
   await user.link("30").click();
@@ -249,6 +252,19 @@ exports.jobs = async (user) => {
     "/v1/jobs?queue=erp&state=waiting",
     ({ items }) => items.length === 1 && items[0].id === other.id,
   );
+
+  // A job shows the jobs that it runs after, and which of them has cancelled it.
+  const after = [];
+  for (let photo = 0; photo < 12; photo++)
+    after.push((await enqueue("photo", { queue: "albums" })).id);
+  const zip = await enqueue("zip", { queue: "albums", after });
+  await user.open(`jobs/${zip.id}`);
+  await user.sees("12 jobs:");
+  await user.sees("and 2 more");
+  await user.sees("Blocked since");
+  await user.audit();
+  await user.api("POST", `/v1/jobs/${after[0]}/cancel`, {});
+  await user.sees(after[0], user.page.locator(".notice"));
 };
 
 exports.limits = async (user) => {
