@@ -34,7 +34,7 @@ groups:
         for: 5m
         labels: {severity: ticket, owner: backend}
         annotations:
-          summary: A job of {{ $labels.queue }} has waited for its concurrency key for {{ $value | humanizeDuration }}
+          summary: A job of {{ $labels.queue }} has waited for other jobs or its concurrency key for {{ $value | humanizeDuration }}
           runbook_url: https://stanchion.example/handbook/job-operations.html#a-wait-list-is-too-long
 
       - alert: JobsDeadLetters

@@ -106,7 +106,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, owner: backend, queue: exports}
             exp_annotations:
-              summary: A job of exports has waited for its concurrency key for 36m 0s
+              summary: A job of exports has waited for other jobs or its concurrency key for 36m 0s
               runbook_url: https://stanchion.example/handbook/job-operations.html#a-wait-list-is-too-long
       - {eval_time: 41m, alertname: JobsWaitListTooLong}
 

@@ -1,7 +1,7 @@
 // A single job with its attempts, and the actions on it.
 import { api } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
-import { duration, number, words } from "../../lib/format.js";
+import { duration, number, plural, words } from "../../lib/format.js";
 import { formDialog } from "../../lib/forms.js";
 import { href } from "../../lib/router.js";
 import {
@@ -30,19 +30,31 @@ export const TONES = {
   cancelled: "neutral",
 };
 
-/** Shows a job's state. A blocked job links to the job that it waits for. @param {Job} job @returns {Child} */
-export function jobState({ state, blocked, blocked_by }) {
+/** A job can wait for 1,000 others, but its page links to only this many. */
+const MAX_AWAITED_LINKS = 10;
+
+/** @param {string} id */
+const jobLink = (id) =>
+  h("a", { href: href(["jobs", id]) }, h("code", {}, id.slice(-8)));
+
+/** Shows a job's state. A blocked job links to the first job that it waits for. @param {Job} job @returns {Child} */
+export function jobState({ state, blocked, blocked_by, waiting_for }) {
   if (!blocked) return stateBadge(state, TONES);
   return [
     badge("Blocked", "warn"),
-    blocked_by && [
-      " by ",
-      h(
-        "a",
-        { href: href(["jobs", blocked_by]) },
-        h("code", {}, blocked_by.slice(-8)),
-      ),
-    ],
+    blocked_by && [" by ", jobLink(blocked_by)],
+    waiting_for.length > 1 && ` and ${number(waiting_for.length - 1)} more`,
+  ];
+}
+
+/** Links to the unfinished jobs that a job runs after. @param {string[]} ids @returns {Child} */
+function awaitedJobs(ids) {
+  const linked = ids.slice(0, MAX_AWAITED_LINKS);
+  const others = ids.length - linked.length;
+  return [
+    `${plural(ids.length, "job")}: `,
+    linked.map((id, index) => [index > 0 && ", ", jobLink(id)]),
+    others > 0 && ` and ${number(others)} more`,
   ];
 }
 
@@ -138,6 +150,8 @@ export async function jobPage(view, id) {
         jobState(job),
         job.cancel_requested && job.state === "running" && " being cancelled",
       ],
+      "Waits for": job.waiting_for.length > 0 && awaitedJobs(job.waiting_for),
+      "Blocked since": job.blocked_since && time(job.blocked_since),
       Queue: `${job.queue}, priority ${job.priority}`,
       "Concurrency key": job.concurrency && [
         h(
@@ -157,6 +171,7 @@ export async function jobPage(view, id) {
         job.progress && `${job.progress.percent}% ${job.progress.message}`,
       Producer: job.producer,
       Worker: job.worker,
+      Notification: job.notify && "An event when the job ends",
       Created: time(job.created_at),
       Due: job.state === "waiting" && time(job.run_at),
       Finished: job.finished_at && time(job.finished_at),
@@ -172,6 +187,19 @@ export async function jobPage(view, id) {
           h("strong", {}, `${words(job.reason ?? "error")}: `),
           h("span", { class: "lines" }, job.message),
         ),
+      job.state === "cancelled" &&
+        job.message &&
+        notice(
+          "info",
+          h("strong", {}, "Message: "),
+          h("span", { class: "lines" }, job.message),
+        ),
+      job.result_dropped &&
+        notice(
+          "warn",
+          h("strong", {}, "The result was dropped: "),
+          h("span", { class: "lines" }, job.message),
+        ),
       h(
         "div",
         { class: "columns" },
@@ -184,7 +212,11 @@ export async function jobPage(view, id) {
       job.result != null &&
         card(
           { title: "Result" },
-          h("pre", {}, JSON.stringify(job.result, null, 2)),
+          h(
+            "pre",
+            { class: "job-result", tabindex: 0 },
+            JSON.stringify(job.result, null, 2),
+          ),
         ),
       job.attempts.length > 0 &&
         card(
