@@ -16,6 +16,9 @@ use stanchion_jobs::{
 use super::{Session, print, print_json, printable, table};
 use crate::database;
 
+/// Number of awaited jobs that the text form of a job names. Its JSON has all of them.
+const MAX_AWAITED_LINES: usize = 10;
+
 /// List, cancel and retry jobs, and discard dead letters
 #[derive(Debug, Flags)]
 #[command(after_help = "Example: stanchion jobs list --state dead --queue renditions")]
@@ -241,6 +244,19 @@ fn print_job(row: &JobRow, json: bool) -> anyhow::Result<()> {
     if let Some(holder) = row.blocked_by {
         print(format_args!("  blocked   by {holder}"))?;
     }
+    if let Some(since) = row.blocked_since() {
+        print(format_args!("  blocked   since {since}"))?;
+    }
+    for awaited in row.waiting_for.iter().take(MAX_AWAITED_LINES) {
+        print(format_args!("  waits for {awaited}"))?;
+    }
+    let others = row.waiting_for.len().saturating_sub(MAX_AWAITED_LINES);
+    if others > 0 {
+        print(format_args!("  waits for {others} more"))?;
+    }
+    if row.notify {
+        print("  notify    yes")?;
+    }
     if let Some(producer) = &row.producer {
         print(format_args!("  producer  {}", printable(producer)))?;
     }
@@ -249,6 +265,9 @@ fn print_job(row: &JobRow, json: bool) -> anyhow::Result<()> {
     }
     if let Some(result) = &row.result {
         print(format_args!("  result    {}", result.as_str()))?;
+    }
+    if row.is_result_dropped() {
+        print("  result    dropped")?;
     }
     if let Some(message) = &row.message {
         print(format_args!("  message   {}", printable(message)))?;
@@ -426,6 +445,10 @@ fn view(row: &JobRow) -> anyhow::Result<JobView> {
         "concurrency": concurrency.map(|limit| json!({ "key": limit.key(), "max": limit.max() })),
         "blocked": row.blocked,
         "blocked_by": row.blocked_by,
+        "blocked_since": row.blocked_since(),
+        "waiting_for": row.waiting_for,
+        "notify": row.notify,
+        "result_dropped": row.is_result_dropped(),
         "attempt": row.attempt,
         "failures": row.failures,
         "lost_leases": row.lost_leases,
