@@ -49,6 +49,7 @@ pub const MIGRATIONS: Migrations = migrations! {
         "0009_ordered_lines",
         "0010_backfill",
         "0011_availability",
+        "0012_compact_outcomes",
     ],
 };
 

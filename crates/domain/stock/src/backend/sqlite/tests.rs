@@ -8,7 +8,7 @@ use super::read::{
 use super::write::{CHANGE, UPDATE, UPDATE_DETAILED};
 use super::{AUDIT, PRUNE};
 use crate::backend::plans::{SHARED, migrated, rows};
-use crate::sales;
+use crate::{MIGRATIONS, sales};
 
 const FILL: &str = "
 WITH RECURSIVE numbers (n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM numbers WHERE n < :rows)
@@ -41,8 +41,9 @@ async fn every_statement_uses_an_index() {
         CHANGE,
     ] {
         let plan = file.plan(sql);
-        let is_served =
-            plan.contains("USING PRIMARY KEY") || plan.contains("INDEX stanchion_stock_");
+        let is_served = plan.contains("USING PRIMARY KEY")
+            || plan.contains("INDEX stanchion_stock_")
+            || plan.contains("INDEX sqlite_autoindex_stanchion_stock_");
         assert!(is_served && !plan.contains("SCAN"), "{sql}\n{plan}");
         let sorts = plan.contains("FOR ORDER BY");
         assert!(!sorts, "{sql}\n{plan}");
@@ -89,4 +90,41 @@ async fn the_audit_joins_no_tables() {
     let plan = file.plan(AUDIT);
     assert!(plan.contains("MATERIALIZE balance"), "{plan}");
     assert!(!plan.contains("JOIN"), "{plan}");
+}
+
+/// Stores 500 outcomes of 1,000 bytes.
+const LARGE_OUTCOMES: &str = "
+WITH RECURSIVE numbers (n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM numbers WHERE n < 500)
+INSERT INTO stanchion_stock_requests
+SELECT 'c', 'r', 'k' || n, zeroblob(32), hex(zeroblob(500)), n FROM numbers;
+";
+
+fn number(connection: &rusqlite::Connection, sql: &str) -> i64 {
+    connection.query_row(sql, [], |row| row.get(0)).unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_outcome_of_a_kilobyte_shares_its_page() {
+    let file = SqliteFile::temporary();
+    migrated(&file.url()).await;
+    let used_bytes = "SELECT (page_count - freelist_count) * page_size
+        FROM pragma_page_count, pragma_freelist_count, pragma_page_size";
+    let before = number(&file.connect(), used_bytes);
+    file.execute(LARGE_OUTCOMES);
+    let per_outcome = (number(&file.connect(), used_bytes) - before) / 500;
+    assert!((1_000..1_600).contains(&per_outcome), "{per_outcome}");
+}
+
+#[test]
+fn outcomes_survive_the_copy_of_their_table() {
+    let connection = rusqlite::Connection::open_in_memory().unwrap();
+    for step in MIGRATIONS.sqlite {
+        if step.name == "compact_outcomes" {
+            connection.execute_batch(LARGE_OUTCOMES).unwrap();
+        }
+        connection.execute_batch(step.sql).unwrap();
+    }
+    let intact = "SELECT count(*) FROM stanchion_stock_requests
+        WHERE key = 'k' || expires_at_us AND length(outcome) = 1000";
+    assert_eq!(number(&connection, intact), 500);
 }
