@@ -5,6 +5,7 @@ pub(crate) mod cache;
 pub(crate) mod guard;
 pub(crate) mod incident;
 pub(crate) mod instructions;
+pub(crate) mod job_clients;
 pub(crate) mod jobs;
 pub(crate) mod limiter;
 pub(crate) mod middleware;

@@ -10,6 +10,7 @@ mod load;
 mod meter;
 mod peers;
 mod products;
+mod relay;
 mod report;
 mod server;
 mod summary;
@@ -45,6 +46,9 @@ enum Benchmark {
     Stock(benchmarks::stock::Options),
     /// Measure the throughput of the job queue.
     Jobs(benchmarks::jobs::Options),
+    /// Compare jobs through the Node.js and Python clients with BullMQ, Dramatiq and
+    /// graphile-worker.
+    JobClients(benchmarks::job_clients::Options),
     /// Compare the ways to share a rate limit among servers, also during a network partition.
     Limiter(benchmarks::limiter::Options),
     /// Run a server process for the benchmark `limiter`.
@@ -77,6 +81,7 @@ async fn main() -> anyhow::Result<()> {
         Benchmark::Soak(options) => benchmarks::soak::run(&options).await,
         Benchmark::Stock(options) => benchmarks::stock::run(&options).await,
         Benchmark::Jobs(options) => benchmarks::jobs::run(&options).await,
+        Benchmark::JobClients(options) => benchmarks::job_clients::run(&options).await,
         Benchmark::Limiter(options) => benchmarks::limiter::run(&options).await,
         Benchmark::LimiterWorker(options) => benchmarks::limiter::worker::serve(&options).await,
         Benchmark::Middleware(options) => benchmarks::middleware::run(&options).await,

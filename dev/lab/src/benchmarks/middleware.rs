@@ -3,21 +3,29 @@
 mod calls;
 
 use std::path::PathBuf;
-use std::process::Command;
 
 use serde_json::json;
-use stanchion_testkit::{
-    Postgres, Process, Redis, RedisOptions, Running, free_port, in_repository,
-};
+use stanchion_testkit::{Postgres, Process, Redis, RedisOptions, Running, free_port};
 
+use crate::cpu;
 use crate::database::Database;
+use crate::peers::install;
 use crate::peers::wrk::{self, Plan};
 use crate::report::Report;
 use crate::server::{Binary, wait_until_up};
 use crate::summary::{Summary, median, ratio};
-use crate::{cpu, tool};
 
-const ROUNDS: usize = 3;
+const NPM_PACKAGES: [&str; 3] = ["express@5", "ioredis@5", "rate-limiter-flexible@8"];
+const PYTHON_PACKAGES: [&str; 4] = [
+    "starlette==1.*",
+    "uvicorn[standard]==0.*",
+    "limits==5.*",
+    "redis[hiredis]==6.*",
+];
+/// Many short rounds, because the speed of a shared machine changes within seconds.
+const ROUNDS: usize = 7;
+/// Node.js needs several seconds to compile its code.
+const WARM_UP_SECONDS: u32 = 5;
 const CONNECTIONS: u32 = 32;
 /// Tokens per second of a limit that is large enough for leases.
 const LARGE_LIMIT: u64 = 1_000_000;
@@ -27,8 +35,8 @@ const SMALL_LIMIT: u64 = 100;
 /// Options of the benchmark.
 #[derive(clap::Args)]
 pub(crate) struct Options {
-    /// Duration of a measurement in seconds; each one is repeated three times
-    #[arg(long, default_value_t = 3)]
+    /// Duration of a measurement in seconds; each one is repeated seven times
+    #[arg(long, default_value_t = 1)]
     seconds: u32,
     /// Directory for the report
     #[arg(long, default_value = crate::report::DIRECTORY)]
@@ -38,6 +46,8 @@ pub(crate) struct Options {
 struct Framework {
     name: &'static str,
     peer: &'static str,
+    /// The HTTP library that a client can be given instead of its own.
+    slow_transport: &'static str,
     interpreter: &'static str,
     file: &'static str,
     source: &'static str,
@@ -49,6 +59,7 @@ const FRAMEWORKS: [Framework; 2] = [
     Framework {
         name: "Express",
         peer: "rate-limiter-flexible",
+        slow_transport: "`fetch`",
         interpreter: "node",
         file: "express_app.cjs",
         source: include_str!("middleware/express_app.cjs"),
@@ -57,6 +68,7 @@ const FRAMEWORKS: [Framework; 2] = [
     Framework {
         name: "Starlette",
         peer: "`limits`",
+        slow_transport: "httpx",
         interpreter: "venv/bin/python",
         file: "starlette_app.py",
         source: include_str!("middleware/starlette_app.py"),
@@ -120,10 +132,7 @@ struct Samples {
 pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
     let binary = Binary::build()?;
     let directory = tempfile::tempdir()?;
-    let mut install = Command::new("sh");
-    install.args(["-c", include_str!("middleware/install.sh"), "install"]);
-    install.arg(in_repository("clients"));
-    tool::text(install.current_dir(&directory), "npm and python3-venv")?;
+    install::clients(directory.path(), &NPM_PACKAGES, &PYTHON_PACKAGES)?;
     let postgres = Postgres::start_durable().await;
     let redis = Redis::start(RedisOptions::default()).await;
     let redis_url = redis.url();
@@ -158,6 +167,12 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
                 start(process(), "ours", &ours).await?,
             ];
             compare(framework, case, &applications, options.seconds, &mut report)?;
+            if case.tokens == LARGE_LIMIT {
+                let [none, peer, fast] = applications;
+                let slow = start(process(), "ours-slow", &ours).await?;
+                let applications = [none, peer, fast, slow];
+                compare_latency(framework, case, &applications, options.seconds, &mut report)?;
+            }
         }
     }
     let database = Database::Sqlite.empty(&postgres, directory.path()).await?;
@@ -168,7 +183,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
         &server,
         &key,
         directory.path(),
-        options.seconds,
+        3 * options.seconds,
         &mut report,
     )
     .await?;
@@ -221,34 +236,53 @@ fn compare(
         "at most the peer's",
         Some(added(&ours) <= added(&theirs)),
     );
-    let [none, theirs, ours] = measure(applications, case.keys, 1, seconds)?;
+    Ok(())
+}
+
+fn compare_latency(
+    framework: &Framework,
+    case: &Case,
+    applications: &[Application; 4],
+    seconds: u32,
+    report: &mut Report,
+) -> anyhow::Result<()> {
+    let name = framework.name;
+    let [none, theirs, ours, slow] = measure(applications, case.keys, 1, seconds)?;
     let added = |samples: &Samples| median(&samples.p50_us) - median(&none.p50_us);
-    report.note(
+    report.row(
         &format!("{name}, {}: added latency, one connection", case.title),
         format!("{:.0} µs", added(&ours)),
-        format!("{:.0} µs with {peer}", added(&theirs)),
+        format!(
+            "{:.0} µs through {}; {:.0} µs with {}",
+            added(&slow),
+            framework.slow_transport,
+            added(&theirs),
+            framework.peer
+        ),
+        &format!("half of that through {}", framework.slow_transport),
+        Some(added(&ours) <= added(&slow) / 2.0),
     );
     Ok(())
 }
 
 /// Measures the applications in turn, after a round that warms them up.
-fn measure(
-    applications: &[Application; 3],
+fn measure<const N: usize>(
+    applications: &[Application; N],
     keys: u32,
     connections: u32,
     seconds: u32,
-) -> anyhow::Result<[Samples; 3]> {
+) -> anyhow::Result<[Samples; N]> {
     let script = format!(
         "request = function() return wrk.format(nil, nil, {{['x-user'] = 'user-' .. math.random({keys})}}) end\n"
     );
-    let mut all = <[Samples; 3]>::default();
+    let mut all = std::array::from_fn(|_| Samples::default());
     for round in 0..=ROUNDS {
         for (application, samples) in applications.iter().zip(&mut all) {
             let plan = Plan {
                 url: &application.url,
                 key: None,
                 connections,
-                seconds,
+                seconds: if round == 0 { WARM_UP_SECONDS } else { seconds },
                 script: &script,
             };
             if round == 0 {

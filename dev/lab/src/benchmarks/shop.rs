@@ -6,7 +6,6 @@ mod expiry;
 mod journeys;
 pub(crate) mod large;
 mod network;
-mod relay;
 pub(crate) mod releases;
 
 use std::fmt::Write as _;

@@ -3,7 +3,12 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use stanchion_testkit::in_repository;
+
 use crate::tool;
+
+/// The release of graphile-worker that all benchmarks use.
+pub(crate) const GRAPHILE_WORKER: &str = "graphile-worker@0.18";
 
 /// A binary that is built from Go source.
 pub(crate) struct GoBinary<'a> {
@@ -52,6 +57,20 @@ pub(crate) fn npm(directory: &Path, package: &str) -> anyhow::Result<()> {
     npm.args(["install", "--ignore-scripts"]);
     npm.args(["--no-audit", "--no-fund", "--silent", "--prefix"]);
     tool::text(npm.arg(directory).arg(package), "nodejs and npm").map(drop)
+}
+
+/// Installs our Node.js and Python clients into `directory`, with further packages for each. The
+/// Python interpreter is then `venv/bin/python`.
+pub(crate) fn clients(
+    directory: &Path,
+    npm_packages: &[&str],
+    python_packages: &[&str],
+) -> anyhow::Result<()> {
+    let mut shell = Command::new("sh");
+    shell.args(["-c", include_str!("install_clients.sh"), "install"]);
+    shell.arg(in_repository("clients"));
+    shell.args([npm_packages.join(" "), python_packages.join(" ")]);
+    tool::text(shell.current_dir(directory), "npm and python3-venv").map(drop)
 }
 
 /// Installs a package of conda-forge into the new environment `prefix`.

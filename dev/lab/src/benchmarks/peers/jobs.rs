@@ -9,7 +9,7 @@ use super::{Bench, Comparison, ROUNDS};
 use crate::benchmarks::jobs::Bench as Jobs;
 use crate::benchmarks::jobs::setup::{BULK, Settings};
 use crate::benchmarks::jobs::throughput::{FEW, rate};
-use crate::peers::install::{GoBinary, Source, npm};
+use crate::peers::install::{GRAPHILE_WORKER, GoBinary, Source, npm};
 use crate::{cpu, tool};
 
 const RIVER: GoBinary<'_> = GoBinary {
@@ -20,7 +20,6 @@ const RIVER: GoBinary<'_> = GoBinary {
     ],
     source: Source::File(include_str!("river.go")),
 };
-const GRAPHILE_WORKER: &str = "graphile-worker@0.18";
 
 pub(super) async fn measure(bench: &mut Bench) -> anyhow::Result<()> {
     let mut peers = Vec::new();

@@ -1,17 +1,21 @@
 //! One, two and three servers whose PostgreSQL is a millisecond away.
 
+use std::time::Duration;
+
 use anyhow::{Context as _, ensure};
 
 use super::day::Day;
 use super::journeys::{self, CONNECTIONS, ROUNDS};
-use super::{ON_SALE, Shop, relay};
-use crate::cpu;
+use super::{ON_SALE, Shop};
 use crate::peers::pgbench;
 use crate::peers::wrk::{self, Load, Plan};
 use crate::report::Report;
 use crate::server::Server;
 use crate::summary::{Summary, median, ratio};
+use crate::{cpu, relay};
 
+/// Round trip between a server and its PostgreSQL.
+pub(super) const ROUND_TRIP: Duration = Duration::from_micros(2500);
 const TITLE: &str = "PostgreSQL across a network";
 const FLEETS: [&str; 3] = ["one server", "two servers", "three servers"];
 
@@ -110,7 +114,8 @@ fn compare_fleets(shop: &Shop<'_>, traffic: &Traffic, report: &mut Report) -> an
 pub(super) fn distant_url(shop: &Shop<'_>, report: &mut Report) -> anyhow::Result<String> {
     let direct = &shop.storage.url;
     let port = shop.bench.postgres.port();
-    let distant = direct.replace(&format!(":{port}/"), &format!(":{}/", relay::start(port)?));
+    let relay_port = relay::start(port, ROUND_TRIP)?;
+    let distant = direct.replace(&format!(":{port}/"), &format!(":{relay_port}/"));
     ensure!(distant != *direct, "{direct} has no port");
     let round_trip_ms = |url| pgbench::run(url, "SELECT 1", 1, 1).map(|rate| 1e3 / rate);
     report.note(

@@ -8,9 +8,8 @@ use stanchion_testkit::PgBouncer;
 use super::day::Day;
 use super::journeys::{self, CART_SQL, ORDER_SQL, SQL_CLIENTS};
 use super::network::{self, BESTSELLERS, CARTS, Rounds, Traffic};
-use super::{Bench, ON_SALE, SEARCH_CLIENTS, Shop, Workload, relay};
+use super::{Bench, ON_SALE, SEARCH_CLIENTS, Shop, Workload};
 use crate::benchmarks::cache::rates::{Reader, TARGET_RATIO};
-use crate::cpu;
 use crate::database::Database;
 use crate::peers::nginx::Nginx;
 use crate::peers::pgbench;
@@ -18,6 +17,7 @@ use crate::peers::wrk::Load;
 use crate::report::Report;
 use crate::server::Binary;
 use crate::summary::{Summary, median, ratio};
+use crate::{cpu, relay};
 
 const PREVIOUS: &str = "the previous release";
 const POOLER_CONNECTIONS: u32 = 20;
@@ -257,7 +257,7 @@ async fn reconnect(shop: &mut Shop<'_>, setup: Setup, report: &mut Report) -> an
         Setup::Network => url = network::distant_url(shop, report)?,
         Setup::Pooler => {
             let pooler = pooler.insert(PgBouncer::start(postgres, POOLER_CONNECTIONS).await);
-            let port = relay::start(pooler.port())?;
+            let port = relay::start(pooler.port(), network::ROUND_TRIP)?;
             url = url.replace(&format!(":{}/", postgres.port()), &format!(":{port}/"));
             settings.push(("STANCHION_DATABASE__POOLER", "transaction"));
         }

@@ -1,4 +1,4 @@
-//! A TCP proxy with a round trip of 2.5 ms.
+//! A TCP proxy that adds the round trip of a network.
 //!
 //! The testkit's proxy waits on tokio's timers, which round up to whole milliseconds and would
 //! about double this delay. Threads sleep more precisely.
@@ -11,38 +11,39 @@ use std::time::Duration;
 
 use stanchion_kernel::Clock;
 
-const ONE_WAY: Duration = Duration::from_micros(1250);
+const CALIBRATION_DELAY: Duration = Duration::from_micros(1250);
 const CALIBRATION_SAMPLES: usize = 501;
 const CHUNK_BYTES: usize = 64 * 1024;
 const QUEUED_CHUNKS: usize = 256;
 
 /// Starts a proxy in front of a loopback port, and returns its own port. It listens until the
 /// process ends.
-pub(super) fn start(target: u16) -> io::Result<u16> {
+pub(crate) fn start(target: u16, round_trip: Duration) -> io::Result<u16> {
     // Two releases can be compared only if their proxies have the same delay.
-    static DELAY: OnceLock<Duration> = OnceLock::new();
-    let delay = match DELAY.get() {
-        Some(delay) => *delay,
+    static OVERHEAD: OnceLock<Duration> = OnceLock::new();
+    let overhead = match OVERHEAD.get() {
+        Some(overhead) => *overhead,
         None => calibrate()?,
     };
-    start_with(target, *DELAY.get_or_init(|| delay))
+    let overhead = *OVERHEAD.get_or_init(|| overhead);
+    start_with(target, (round_trip / 2).saturating_sub(overhead))
 }
 
-/// Finds the delay with which a byte takes [`ONE_WAY`]. Waking the threads takes time too, and that
-/// differs between machines.
+/// Measures how much longer than its delay a byte takes. Waking the threads takes time too, and
+/// that differs between machines.
 fn calibrate() -> io::Result<Duration> {
-    let (mut client, mut server) = connected_pair(ONE_WAY)?;
+    let (mut client, mut server) = connected_pair(CALIBRATION_DELAY)?;
     client.set_nodelay(true)?;
     let clock = Clock::system();
     let mut overheads = Vec::new();
     for _ in 0..CALIBRATION_SAMPLES {
-        let due = clock.monotonic() + ONE_WAY;
+        let due = clock.monotonic() + CALIBRATION_DELAY;
         client.write_all(&[0])?;
         server.read_exact(&mut [0])?;
         overheads.push(clock.monotonic().saturating_sub(due));
     }
     overheads.sort_unstable();
-    Ok(ONE_WAY.saturating_sub(overheads[CALIBRATION_SAMPLES / 2]))
+    Ok(overheads[CALIBRATION_SAMPLES / 2])
 }
 
 /// Returns both ends of a connection through a new proxy.
@@ -101,14 +102,15 @@ mod tests {
 
     #[test]
     fn both_directions_are_delayed_and_closed() {
-        let (client, server) = connected_pair(ONE_WAY).unwrap();
+        let delay = Duration::from_millis(1);
+        let (client, server) = connected_pair(delay).unwrap();
         let clock = Clock::system();
         for (mut from, to) in [(&client, &server), (&server, &client)] {
             let sent = clock.monotonic();
             from.write_all(b"hello").unwrap();
             from.shutdown(Shutdown::Write).unwrap();
             assert_eq!(io::read_to_string(to).unwrap(), "hello");
-            assert!(clock.monotonic() >= sent + ONE_WAY);
+            assert!(clock.monotonic() >= sent + delay);
         }
     }
 }
