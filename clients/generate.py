@@ -23,7 +23,7 @@ NOTICE = "Generated from docs/openapi.json by `cargo xtask openapi`. Do not edit
 # Writes that honor an idempotency key only for some bodies, and reject it for others. They are retried only if the caller passes one.
 OPT_IN = {"check_limits"}
 # Responses with the arguments or the result of a job, whose numbers can have any number of digits.
-EXACT = {"claim_jobs", "get_job", "list_jobs"}
+EXACT = {"claim_jobs", "complete_jobs", "get_job", "list_jobs"}
 # Responses that are streams of NDJSON, with the schemas of a line and of the report that the clients make of all lines. OpenAPI 3.1 can
 # only describe them as files.
 LINES = {"count_stock": ("CountLine", "CountReport"), "import_catalog": ("ImportLine", "ImportReport")}

@@ -50,6 +50,7 @@ test_typescript() {
     python "$tests/samples.py" extract ts
     tsc
     node --test-reporter=spec client.test.js
+    node --test-reporter=spec enqueues.test.js
     WORKER="node worker.js" "${pytest[@]}" "$tests/test_worker.py"
     python "$tests/samples.py" run ts
 }
@@ -73,7 +74,7 @@ test_python() {
 
 test_python_client() {
     install_python
-    "${pytest[@]}" "$tests/python"
+    "${pytest[@]}" --confcutdir "$tests" "$tests/python"
 }
 
 test_python_worker() {

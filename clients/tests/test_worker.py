@@ -5,6 +5,7 @@ import json
 import os
 import re
 import signal
+from datetime import datetime
 
 import httpx
 
@@ -41,11 +42,15 @@ def test_finished_work_is_completed_whatever_it_returns(queue):
     dated = queue.enqueue("result", form="date")
     unstorable = [queue.enqueue("result", form=form) for form in ["large", "cyclic", "surrogate", "nan"]]
     never_run = queue.enqueue("generator")
-    queue.start()
+    fitting = [queue.enqueue("result", form="fits") for _ in range(20)]
+    queue.start(concurrency=20)
+    for id in fitting:
+        assert queue.job(id, state="completed", result_dropped=False)["result"] == "x" * 65_000
     assert queue.job(dated, state="completed")["result"]["sent"][0].startswith("2030-01-02T03:04:05")
     for id in unstorable:
         job = queue.job(id, state="completed")
-        assert (job.get("result"), job["attempt"]) == (None, 1)
+        assert (job.get("result"), job["attempt"], job["result_dropped"]) == (None, 1, True)
+        assert "cannot be stored" in job["message"]
         queue.wait_for_line(f"{id} is completed without its result")
     assert "generator" in queue.job(never_run, state="dead")["message"]
 
@@ -204,6 +209,24 @@ def test_jobs_that_finish_together_share_a_report(queue, faults):
     for id in ids:
         queue.job(id, state="completed")
     assert max(len(json.loads(request["body"]).get("jobs", [])) for request in proxy.seen()) > 1
+
+
+def test_a_busy_worker_gets_its_jobs_with_its_reports_and_never_more_than_it_can_start(queue, faults):
+    proxy = faults("/claim$")
+    ids = [queue.enqueue("greet", name="Ann") for _ in range(30)]
+    queue.start(url=proxy.url, concurrency=3)
+    jobs = [queue.job(id, state="completed", attempt=1) for id in ids]
+    assert len(proxy.seen()) < 10
+    for job in jobs:
+        start = datetime.fromisoformat(job["started_at"])
+        assert sum(datetime.fromisoformat(one["started_at"]) <= start < datetime.fromisoformat(one["finished_at"]) for one in jobs) <= 3
+
+
+def test_a_job_that_came_with_a_lost_response_runs_again(queue, faults):
+    first, second = (queue.enqueue("greet", name=name) for name in ["Ann", "Bob"])
+    queue.start(url=faults("/complete$", "lose").url, lease=2, concurrency=1)
+    queue.job(first, state="completed")
+    assert queue.job(second, state="completed")["lost_leases"] >= 1
 
 
 def test_a_worker_outlasts_failed_claims_and_recovers_the_job_of_a_lost_one(queue, faults):

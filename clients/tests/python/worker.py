@@ -48,7 +48,9 @@ def result(job: RunningJob) -> object:
     cyclic: list[Any] = []
     cyclic.append(cyclic)
     date = {"sent": [datetime(2030, 1, 2, 3, 4, 5)]}
-    return {"date": date, "large": "x" * 5000, "cyclic": cyclic, "surrogate": "\ud800", "nan": float("nan")}[job.args["form"]]
+    return {"date": date, "fits": "x" * 65_000, "large": "x" * 66_000, "cyclic": cyclic, "surrogate": "\ud800", "nan": float("nan")}[
+        job.args["form"]
+    ]
 
 
 def connect(depth: int, padding: int) -> None:

@@ -51,11 +51,11 @@ await new Worker(new Stanchion(url, { apiKey }), {
       if (job.attempt === 1) throw new Snooze(0);
     },
     broken: () => Promise.reject(new PermanentError("it can never succeed")),
-    result(job: RunningJob<{ form: "date" | "large" | "cyclic" | "surrogate" | "nan" }>) {
+    result(job: RunningJob<{ form: "date" | "fits" | "large" | "cyclic" | "surrogate" | "nan" }>) {
       const cyclic: unknown[] = [];
       cyclic.push(cyclic);
       const date = { sent: [new Date("2030-01-02T03:04:05Z")] };
-      return { date, large: "x".repeat(5000), cyclic, surrogate: "\ud800", nan: NaN }[job.args.form];
+      return { date, fits: "x".repeat(65_000), large: "x".repeat(66_000), cyclic, surrogate: "\ud800", nan: NaN }[job.args.form];
     },
     *generator() {},
     wrapped: (job) => connect(job.args.depth, job.args.padding),

@@ -5,14 +5,11 @@
 // handled the input that has already arrived.
 
 import { NetworkError } from "./errors.js";
-import { encode } from "./transport.js";
 
 /** With two, the server works on one request while we gather the next. */
 const USUAL_REQUESTS = 2;
 /** The most items that the bulk routes accept. */
 const MAX_ITEMS = 100;
-/** A larger item travels alone, so that it cannot make the request too large for the others. */
-const MAX_CHARACTERS = 16_000;
 
 let gather = async (): Promise<unknown> => undefined;
 
@@ -42,15 +39,24 @@ interface Group<Item, Result> {
 /** Sends a request, and returns one result for each item. It must end within the timeout. */
 type Send<Item, Result> = (items: Item[], timeoutMs: number, signal?: AbortSignal) => Promise<Result[]>;
 
+interface Bounds<Item> {
+  /** Bounds the requests of a group. It sends more than two only if they are full. */
+  maxRequests: number;
+  /** A larger item travels alone, so that it cannot make the request too large for the others. */
+  maxCharacters: number;
+  charactersOf(item: Item): number;
+  /** A request that takes longer no longer counts, so that a dead connection does not hold up later calls. */
+  slowMs?: number;
+}
+
 export class Batcher<Item, Result> {
   readonly #send: Send<Item, Result>;
-  readonly #maxRequests: number;
+  readonly #bounds: Bounds<Item>;
   readonly #groups = new Map<string, Group<Item, Result>>();
 
-  /** @param maxRequests Bounds the requests of a group. It sends more than two only if they are full. */
-  constructor(send: Send<Item, Result>, maxRequests: number) {
+  constructor(send: Send<Item, Result>, bounds: Bounds<Item>) {
     this.#send = send;
-    this.#maxRequests = maxRequests;
+    this.#bounds = bounds;
   }
 
   /** Sends an item with others of the same group and timeout. It is dropped if it has waited for `timeoutMs`, or the signal aborts. */
@@ -58,7 +64,7 @@ export class Batcher<Item, Result> {
     let abort: () => void;
     const result = new Promise<Result>((resolve, reject) => {
       signal?.throwIfAborted();
-      const characters = encode(item).length;
+      const characters = this.#bounds.charactersOf(item);
       abort = () => reject(signal?.reason);
       signal?.addEventListener("abort", abort);
       const key = `${timeoutMs} ${groupName}`;
@@ -66,7 +72,7 @@ export class Batcher<Item, Result> {
       this.#groups.set(key, group);
       group.waiting.add({ item, characters, deadline: performance.now() + timeoutMs, signal, resolve, reject });
       const isNeeded = group.waiting.size % MAX_ITEMS === 0 || isWorthARequest(group, group.requests);
-      if (isNeeded && group.requests < this.#maxRequests) void this.#drain(key, group, timeoutMs);
+      if (isNeeded && group.requests < this.#bounds.maxRequests) void this.#drain(key, group, timeoutMs);
     });
     return signal ? result.finally(() => signal.removeEventListener("abort", abort)) : result;
   }
@@ -76,22 +82,36 @@ export class Batcher<Item, Result> {
     while (group.waiting.size > 0) {
       await gather();
       if (group.waiting.size < MAX_ITEMS && !isWorthARequest(group, group.requests - 1)) break;
-      const calls = takeBatch(group.waiting);
+      const calls = takeBatch(group.waiting, this.#bounds.maxCharacters);
       if (calls.length === 0) break;
       group.lastSize = calls.length;
-      const abandonment = calls.every((call) => call.signal) ? whenAllAbort(calls.map((call) => call.signal!)) : undefined;
-      try {
-        const items = calls.map((call) => call.item);
-        const results = await this.#send(items, timeoutMs, abandonment?.signal);
-        calls.forEach((call, index) => call.resolve(results[index]!));
-      } catch (error) {
-        for (const call of calls) call.reject(error);
-      }
-      abandonment?.stop();
+      const sent = this.#sendBatch(calls, timeoutMs);
+      await (this.#bounds.slowMs ? atMost(this.#bounds.slowMs, sent) : sent);
     }
     group.requests -= 1;
     if (group.requests === 0) this.#groups.delete(key);
   }
+
+  async #sendBatch(calls: Call<Item, Result>[], timeoutMs: number): Promise<void> {
+    const signals = calls.map((call) => call.signal);
+    const abandonment = signals.length > 1 && signals.every(Boolean) ? whenAllAbort(signals as AbortSignal[]) : undefined;
+    try {
+      const items = calls.map((call) => call.item);
+      const results = await this.#send(items, timeoutMs, signals.length === 1 ? signals[0] : abandonment?.signal);
+      calls.forEach((call, index) => call.resolve(results[index]!));
+    } catch (error) {
+      for (const call of calls) call.reject(error);
+    }
+    abandonment?.stop();
+  }
+}
+
+/** Waits for a promise that does not reject, but no longer than this. */
+function atMost(ms: number, promise: Promise<void>): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, ms);
+    void promise.then(() => resolve(clearTimeout(timer)));
+  });
 }
 
 /** A second request must be as large as the one before. Otherwise the calls would break up into ever smaller requests. */
@@ -108,7 +128,7 @@ function whenAllAbort(signals: AbortSignal[]): { signal: AbortSignal; stop(): vo
 }
 
 /** Waiting calls need no timers, because each request ends within the timeout and then comes here. */
-function takeBatch<Item, Result>(waiting: Set<Call<Item, Result>>): Call<Item, Result>[] {
+function takeBatch<Item, Result>(waiting: Set<Call<Item, Result>>, maxCharacters: number): Call<Item, Result>[] {
   const calls = [];
   const now = performance.now();
   let characters = 0;
@@ -117,7 +137,7 @@ function takeBatch<Item, Result>(waiting: Set<Call<Item, Result>>): Call<Item, R
       call.reject(new NetworkError("earlier requests got no response in time, so this one was not sent"));
     } else {
       characters += call.characters;
-      if (calls.length === MAX_ITEMS || (calls.length > 0 && characters > MAX_CHARACTERS)) break;
+      if (calls.length === MAX_ITEMS || (calls.length > 0 && characters > maxCharacters)) break;
       calls.push(call);
     }
     waiting.delete(call);

@@ -2,7 +2,7 @@ import { Batcher } from "./batcher.js";
 import { problemError, UnknownOutcomeError } from "./errors.js";
 import type { Operations } from "./generated/operations.js";
 import type { BulkCheckResult, CheckInput, CheckResponse } from "./generated/schema.js";
-import { checkResponse, headersOf, mayHaveApplied } from "./transport.js";
+import { checkResponse, encode, headersOf, mayHaveApplied } from "./transport.js";
 
 /** The default bound on the requests for one set of limits. */
 export const MAX_CONNECTIONS = 100;
@@ -21,11 +21,12 @@ export class LimitChecks {
   readonly #batcher: Batcher<CheckInput, { result: BulkCheckResult; response: object }>;
 
   constructor(stanchion: Operations, maxConnections: number) {
-    this.#batcher = new Batcher(async (items, timeoutMs, signal) => {
+    const send = async (items: CheckInput[], timeoutMs: number, signal?: AbortSignal) => {
       const response = await stanchion.checkLimitsInBulk({ items }, { timeoutMs, signal });
       checkResponse(Array.isArray(response?.results) && response.results.length === items.length);
       return response.results.map((result) => ({ result, response }));
-    }, maxConnections);
+    };
+    this.#batcher = new Batcher(send, { maxRequests: maxConnections, maxCharacters: 16_000, charactersOf: (item) => encode(item).length });
   }
 
   /** Returns the decision, or throws the error that the check would have got on its own. */

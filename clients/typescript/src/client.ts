@@ -1,8 +1,9 @@
 import { LimitChecks, MAX_CONNECTIONS } from "./checks.js";
-import { PreconditionFailedError } from "./errors.js";
+import { isTemporary, JobPendingError, PreconditionFailedError } from "./errors.js";
 import { Operations } from "./generated/operations.js";
 import type {
   Check,
+  Job,
   LimitDecision,
   Product,
   ProductPage,
@@ -13,13 +14,18 @@ import type {
   VariantItem,
   VariantPatch,
 } from "./generated/schema.js";
-import { backoffMs, etagOf, sleep, uncached, withHeadersOf } from "./transport.js";
+import { backoffMs, checkResponse, etagOf, sleep, uncached, withHeadersOf } from "./transport.js";
 import type { Idempotent, RequestOptions } from "./transport.js";
 
 /** Maximum number of reads and writes of one `modify…` call. */
 const MAX_ROUNDS = 8;
 /** The options that a check can have and still share its request. */
 const BULK_OPTIONS = ["maxRetries", "signal", "timeoutMs"];
+
+/** The longest wait that the server accepts. */
+const MAX_WAIT_SECONDS = 20;
+/** Time for the response to a request that has waited. */
+const RESPONSE_MS = 2000;
 
 /** Computes a patch from the current state. It can run several times, so it should have no side effects. */
 type Change<Resource, Patch> = (current: Resource) => Patch | Promise<Patch>;
@@ -43,6 +49,33 @@ export class Stanchion extends Operations {
     if (needsOwnRequest) return this.checkLimits(check, options) as Promise<LimitDecision>;
     const { decision, response } = await this.#checks.check({ ...check }, this.timeoutOf(options.timeoutMs), options.signal);
     return withHeadersOf(response, decision as LimitDecision);
+  }
+
+  /**
+   * Waits until a job is completed, dead or cancelled, and returns it, so look at its `state`. If it has not ended after `seconds`, this
+   * throws a {@link JobPendingError}, and the job goes on. It outlasts outages of the server within that time.
+   */
+  async waitForJob(id: string, options: { seconds: number } & Pick<RequestOptions, "headers" | "signal">): Promise<Job> {
+    const { seconds, ...others } = options;
+    if (!(seconds >= 0)) throw new RangeError("seconds must be at least 0");
+    const deadline = performance.now() + seconds * 1000;
+    for (let failures = 0; ;) {
+      const began = performance.now();
+      const wait_seconds = Math.min(Math.max(Math.ceil((deadline - began) / 1000), 0), MAX_WAIT_SECONDS);
+      // A server that is shutting down does not wait.
+      let pauseEnds = began + 100;
+      try {
+        const job = await this.getJob(id, { ...others, wait_seconds, maxRetries: 0, timeoutMs: wait_seconds * 1000 + RESPONSE_MS });
+        checkResponse(typeof job?.state === "string");
+        if (job.finished_at) return job;
+        if (performance.now() >= deadline) throw new JobPendingError(job);
+        failures = 0;
+      } catch (error) {
+        if (!isTemporary(error) || performance.now() >= deadline) throw error;
+        pauseEnds = performance.now() + backoffMs(failures++);
+      }
+      await sleep(Math.min(pauseEnds, deadline) - performance.now(), options.signal);
+    }
   }
 
   /**

@@ -1,4 +1,4 @@
-import type { FieldProblem, Problem, Reservation } from "./generated/schema.js";
+import type { FieldProblem, Job, Problem, Reservation } from "./generated/schema.js";
 
 /** Base class of all errors of a request. */
 export class StanchionError extends Error {
@@ -21,6 +21,18 @@ export class UnknownOutcomeError extends StanchionError {
     readonly idempotencyKey?: string,
   ) {
     super(`${route} may or may not have been applied: ${cause.message}`, { cause });
+  }
+}
+
+/** A job has not ended in the time that you waited for it. It goes on. */
+export class JobPendingError extends StanchionError {
+  override name = "JobPendingError";
+
+  constructor(
+    /** Its latest state. */
+    readonly job: Job,
+  ) {
+    super(`the job ${job.id} is still ${job.state}`);
   }
 }
 

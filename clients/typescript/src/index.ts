@@ -4,6 +4,7 @@ export { Stanchion } from "./client.js";
 export {
   ForbiddenError,
   InsufficientStockError,
+  JobPendingError,
   LeaseLostError,
   NetworkError,
   NotFoundError,

@@ -12,7 +12,7 @@ export interface RunningJob<Args = any> extends Omit<ClaimedJob, "args"> {
   progress(percent: number, message?: string): void;
 }
 
-/** Runs a job. Its return value, up to 4 KiB of JSON, becomes the job's result. If it throws, the job is retried with backoff. */
+/** Runs a job. Its return value, up to 64 KiB of JSON, becomes the job's result. If it throws, the job is retried with backoff. */
 export type Handler = (job: RunningJob) => unknown;
 
 /**

@@ -2,10 +2,11 @@
 
 import { setImmediate } from "node:timers/promises";
 import { setGathering } from "./batcher.js";
+import { withBatchedEnqueues } from "./enqueues.js";
 import { setFastSender } from "./transport.js";
 import { sendWithUndici } from "./undici.js";
 
 export * from "./index.js";
 
-setFastSender(sendWithUndici);
+setFastSender(withBatchedEnqueues(sendWithUndici));
 setGathering(setImmediate);

@@ -3,7 +3,7 @@
 import { inspect, types } from "node:util";
 import { encode } from "./transport.js";
 
-const MAX_RESULT_BYTES = 4096;
+const MAX_RESULT_BYTES = 65_536;
 const MAX_MESSAGE_LENGTH = 2000;
 /** An error and its causes share one message, so more of them would leave no room for their stacks. */
 const MAX_ERRORS = 4;

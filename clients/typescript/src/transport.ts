@@ -63,7 +63,7 @@ export interface Conditional {
 /** Content of an image, a CSV file or NDJSON. */
 export type FileBody = string | Blob | ArrayBuffer | Uint8Array;
 
-interface Route {
+export interface Route {
   method: string;
   path: string;
   retry: "safe" | "keyed" | "opt-in" | "never";
@@ -84,7 +84,7 @@ export interface PlainRequest {
 
 /** The parts of a `Response` that the client reads. */
 export type Reply = Pick<Response, "status" | "statusText" | "headers" | "text">;
-type Sender = (request: PlainRequest, signal: AbortSignal) => Promise<Reply>;
+export type Sender = (request: PlainRequest, signal: AbortSignal, route?: Route) => Promise<Reply>;
 
 let fastSender: Sender | undefined;
 /** A mock that was installed before this module has another name. */
@@ -204,7 +204,7 @@ export class Transport {
     // Whoever replaces the global `fetch`, such as a framework or a mock, wants to see the requests.
     const needsFetch = this.#options.fetch || fetch !== originalFetch || fetchOptions || "file" in route || route.returns === "stream";
     if (fastSender && !needsFetch) {
-      const reply = await fastSender(request, signal);
+      const reply = await fastSender(request, signal, route);
       const isRedirected = isRead && reply.status >= 300 && reply.status < 400;
       if (!isRedirected) return reply;
     }
@@ -336,6 +336,8 @@ function parse(route: Route, text: string, idempotencyKey?: string): unknown {
 
 /** Parses JSON. A number that would lose digits becomes a string, for `BigInt` or a decimal library. */
 function parseExactly(json: string): unknown {
+  // Up to 15 digits always fit.
+  if (!/[:,[]\s*-?(?:[\d.]{16}|[\d.]+e)/i.test(json)) return JSON.parse(json);
   const digits = (number: string) => number.replace(/e.*|\D/gi, "").replace(/^0+|0+$/g, "");
   const isExact = (token: string) => token.startsWith('"') || digits(String(Number(token))) === digits(token);
   return JSON.parse(json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, (token) => (isExact(token) ? token : `"${token}"`)));
@@ -353,9 +355,9 @@ function queryString(query: object): string {
   return parameters.toString().replace(/^./, "?$&");
 }
 
-/** `crypto.randomUUID` is missing on pages that are served without TLS. */
+/** Starts with the time, so that the database stores recent keys together. `randomUUID` is missing on pages without TLS. */
 function randomKey(): string {
-  return Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, "0")).join("");
+  return `${Date.now().toString(16)}-${crypto.randomUUID?.() ?? crypto.getRandomValues(new Uint32Array(4)).join("-")}`;
 }
 
 /** Encodes a path parameter. An empty or dotted one would select another route. */
@@ -384,7 +386,7 @@ export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
       signal?.removeEventListener("abort", end);
       resolve();
     };
-    const timer = setTimeout(end, signal?.aborted ? 0 : ms);
+    const timer = setTimeout(end, signal?.aborted ? 0 : Math.max(ms, 0));
     signal?.addEventListener("abort", end);
   });
 }

@@ -9,12 +9,22 @@
 import { setMaxListeners } from "node:events";
 import { hostname } from "node:os";
 import { types } from "node:util";
+import { Batcher } from "./batcher.js";
 import type { Stanchion } from "./client.js";
 import { isOutage, LeaseLostError, NotFoundError, ProblemError, problemError } from "./errors.js";
-import type { ClaimedJob, CompletedJob, Completion, FailedJob, FailInput, ProgressInput } from "./generated/schema.js";
+import type {
+  ClaimedJob,
+  ClaimInput,
+  CompletedJob,
+  Completion,
+  CompletionResult,
+  FailedJob,
+  FailInput,
+  ProgressInput,
+} from "./generated/schema.js";
 import type { Handler, RunningJob } from "./job.js";
 import { asResult, clamp, describe, truncate } from "./outcomes.js";
-import { backoffMs, checkOptions, checkResponse, MAX_TIMER_MS, sleep } from "./transport.js";
+import { backoffMs, checkOptions, checkResponse, encode, MAX_TIMER_MS, sleep } from "./transport.js";
 import type { RequestOptions } from "./transport.js";
 
 export type { Handler, RunningJob };
@@ -22,11 +32,13 @@ export type { Handler, RunningJob };
 const CLAIM_WAIT_SECONDS = 2;
 /** Longer than the server's default timeout for a request, because the jobs of an abandoned claim count as crashed. */
 const CLAIM_TIMEOUT_MS = 20_000;
-/** Maximum number of jobs in a claim, and in a request that completes them. */
+/** Maximum number of jobs in a claim. */
 const MAX_BATCH = 100;
 const MAX_DELAY_SECONDS = 30 * 24 * 3600;
 /** The worker has its own rules for retries. */
 const ONCE = { maxRetries: 0 };
+/** A job that is reported within this time needs no heartbeat and no timer for its timeout. */
+const SHORT_JOB_MS = 100;
 /** Longest pause between heartbeats, whose responses carry cancellations. */
 const HEARTBEAT_MS = 2000;
 /** Pause before a heartbeat that has new progress. */
@@ -102,7 +114,10 @@ export interface WorkerOptions {
   stuckSeconds?: number;
   /** Number of stuck handlers at which the worker shuts down; by default half of `concurrency`. `Infinity` means never. */
   maxStuck?: number;
-  /** Timeout for each attempt to report an outcome; default ten seconds. A shutdown can exceed its grace period by this much. */
+  /**
+   * Timeout for each attempt to report an outcome; default ten seconds. One that also claims the next jobs gets at least 20. A shutdown can
+   * exceed its grace period by this much.
+   */
   reportTimeoutMs?: number;
   /** Name of this process, which no other process may share; by default the host name and the process id. */
   name?: string;
@@ -111,17 +126,33 @@ export interface WorkerOptions {
 }
 
 type Failure = Omit<FailInput, "attempt" | "lease">;
-type Outcome = { result: unknown } | Failure;
+type Outcome = { result: unknown; result_dropped?: string } | Failure;
+
+/** An event that happens once. It creates its signal on first use, because aborting one costs as much as a short job. */
+class Latch {
+  isSet = false;
+  #controller: AbortController | undefined;
+
+  get signal(): AbortSignal {
+    return this.isSet ? AbortSignal.abort() : (this.#controller ??= new AbortController()).signal;
+  }
+
+  set(): void {
+    this.isSet = true;
+    this.#controller?.abort();
+  }
+}
 
 /** The worker's record of a job that occupies a slot. */
 class Attempt {
   /** Controls the handler's signal. */
   readonly controller = new AbortController();
-  /** Aborts when the timeout no longer applies, because the handler has ended or a shutdown has given up on it. */
-  readonly released = new AbortController();
-  /** Aborts when the handler has returned or thrown. */
-  readonly ended = new AbortController();
-  readonly reported = new AbortController();
+  /** The timeout no longer applies, because the handler has ended or a shutdown has given up on it. */
+  readonly released = new Latch();
+  /** The handler has returned or thrown. */
+  readonly ended = new Latch();
+  readonly reported = new Latch();
+  readonly began = performance.now();
   readonly deadline: number;
   /** Comes from the handler, a timeout, a lost lease or a shutdown, whichever calls `settle` first. */
   readonly outcome: Promise<Outcome>;
@@ -133,7 +164,7 @@ class Attempt {
 
   constructor(readonly claimed: ClaimedJob) {
     this.keepsKey = claimed.can_keep_key ?? false;
-    this.deadline = performance.now() + claimed.timeout_seconds * 1000;
+    this.deadline = this.began + claimed.timeout_seconds * 1000;
     this.outcome = new Promise((resolve) => (this.settle = resolve));
   }
 
@@ -148,15 +179,19 @@ class Attempt {
 export class Worker {
   readonly #stanchion: Stanchion;
   readonly #options: Required<Omit<WorkerOptions, "reportTimeoutMs">>;
-  readonly #reportOptions: RequestOptions;
+  readonly #reportOptions: RequestOptions & { timeoutMs: number };
   /** The slots in use. Each promise resolves when a shutdown no longer needs to wait for that job. */
   readonly #running = new Map<Attempt, Promise<unknown>>();
   readonly #stuck = new Set<Attempt>();
-  readonly #completions: { completion: Completion; resolve: (job: CompletedJob) => void; reject: (error: unknown) => void }[] = [];
+  readonly #claim: ClaimInput;
+  readonly #completions = new Batcher((batch: Completion[]) => this.#sendCompletions(batch), {
+    maxRequests: 2,
+    maxCharacters: 256_000,
+    charactersOf: (completion) => encode(completion).length,
+  });
   readonly #stopping = new AbortController();
-  #isCompleting = false;
   /** Announces a free slot or the shutdown. */
-  #wakeup = new AbortController();
+  #wakeup = new Latch();
   /** Time at which a stopping worker no longer repeats reports, except for those that had to wait for their handler. */
   #deadline = Infinity;
   #isWorking = false;
@@ -187,6 +222,7 @@ export class Worker {
     setMaxListeners(0, this.#stopping.signal);
     this.#stanchion = stanchion;
     this.#options = { ...options, around, concurrency, leaseSeconds, graceSeconds, stuckSeconds, maxStuck, name, logger };
+    this.#claim = { worker: name, kinds: Object.keys(options.handlers), lease_seconds: leaseSeconds };
   }
 
   /**
@@ -206,7 +242,7 @@ export class Worker {
     const releaseSignals = handleSignals ? stopOnSignal(() => this.stop()) : () => {};
     this.#isWorking = true;
     const claiming = this.#claimJobs().finally(() => this.stop());
-    const ended = claiming.catch(() => {}).then(() => Promise.all(this.#running.values()));
+    const ended = claiming.catch(() => {}).then(() => this.#allEnded());
     await stopped;
     const graceMs = Math.min(this.#options.graceSeconds * 1000, MAX_TIMER_MS - UNWIND_MS);
     this.#deadline = performance.now() + graceMs + 2 * UNWIND_MS;
@@ -214,7 +250,7 @@ export class Worker {
     const giveBack = () => {
       for (const attempt of this.#running.keys()) {
         attempt.abandon({ reason: "given_back" });
-        attempt.released.abort();
+        attempt.released.set();
       }
     };
     const timers = [setTimeout(interrupt, graceMs), setTimeout(giveBack, graceMs + UNWIND_MS)];
@@ -235,7 +271,7 @@ export class Worker {
   /** Begins the shutdown: running jobs get the grace period to finish, and the others return to the queue without a failure. */
   stop(): void {
     this.#stopping.abort();
-    this.#wakeup.abort();
+    this.#wakeup.set();
   }
 
   /** Returns the worker's state, for a health check or a metric. It sends no request. */
@@ -250,15 +286,21 @@ export class Worker {
     return this.#isConnected ? "ok" : "disconnected";
   }
 
+  /** A report that was sent before the shutdown can still bring further jobs. */
+  async #allEnded(): Promise<void> {
+    await Promise.all(this.#running.values());
+    await Promise.all(this.#running.values());
+  }
+
   async #claimJobs(): Promise<void> {
-    const { queue, handlers, concurrency, leaseSeconds, name, logger } = this.#options;
+    const { queue, concurrency, logger } = this.#options;
     const { signal } = this.#stopping;
-    const claim = { worker: name, kinds: Object.keys(handlers), lease_seconds: leaseSeconds, wait_seconds: CLAIM_WAIT_SECONDS };
+    const claim = { ...this.#claim, wait_seconds: CLAIM_WAIT_SECONDS };
     for (let failures = 0; !signal.aborted;) {
       const max = Math.min(concurrency - this.#running.size, MAX_BATCH);
-      if (max === 0) {
+      if (max <= 0) {
         // Unlike a bare promise, the timer keeps the process alive while all slots are stuck.
-        this.#wakeup = new AbortController();
+        this.#wakeup = new Latch();
         await sleep(MAX_TIMER_MS, this.#wakeup.signal);
         continue;
       }
@@ -287,29 +329,38 @@ export class Worker {
       attempt.progress = { percent: clamp(Math.round(percent), 100), message: truncate(message) };
     };
     const reported = this.#finish(attempt);
-    this.#running.set(attempt, Promise.all([reported, this.#watch(attempt)]));
-    void this.#renew(attempt);
+    let watched: Promise<void> | undefined;
+    const supervise = () => {
+      watched = this.#watch(attempt);
+      void this.#renew(attempt);
+    };
+    const timer = setTimeout(supervise, Math.min(SHORT_JOB_MS, claimed.timeout_seconds * 1000));
+    this.#running.set(
+      attempt,
+      reported.then(() => watched ?? clearTimeout(timer)),
+    );
     void this.#handle({ ...claimed, signal: attempt.controller.signal, progress }).then(async (outcome) => {
       attempt.settle(outcome);
-      attempt.ended.abort();
-      attempt.released.abort();
+      attempt.ended.set();
+      attempt.released.set();
       this.#stuck.delete(attempt);
       await reported;
       this.#running.delete(attempt);
-      this.#wakeup.abort();
+      if (this.#running.size < this.#options.concurrency) this.#wakeup.set();
     });
   }
 
   async #finish(attempt: Attempt): Promise<void> {
     const { claimed } = attempt;
     const outcome = await attempt.outcome;
-    if (attempt.keepsKey && !attempt.isLost) await sleep(Math.min(this.#options.stuckSeconds * 1000, MAX_TIMER_MS), attempt.ended.signal);
+    if (attempt.keepsKey && !attempt.isLost && !attempt.ended.isSet)
+      await sleep(Math.min(this.#options.stuckSeconds * 1000, MAX_TIMER_MS), attempt.ended.signal);
     if (attempt.isLost) {
       this.#options.logger.warn(`${claimed.kind} ${claimed.id}: lease lost`);
     } else {
       await this.#report(claimed, outcome);
     }
-    attempt.reported.abort();
+    attempt.reported.set();
   }
 
   /** Enforces the timeout. It returns when the handler has ended or is stuck. */
@@ -317,7 +368,7 @@ export class Worker {
     const { concurrency, stuckSeconds, maxStuck, logger } = this.#options;
     const { id, kind, timeout_seconds } = attempt.claimed;
     const { signal } = attempt.released;
-    await sleep(Math.min(timeout_seconds * 1000, MAX_TIMER_MS), signal);
+    await sleep(Math.min(attempt.deadline - performance.now(), MAX_TIMER_MS), signal);
     if (signal.aborted) return;
     const message = `timed out after ${timeout_seconds} s`;
     attempt.abandon({ reason: "timeout" }, new Error(`the job ${message}`));
@@ -340,7 +391,7 @@ export class Worker {
     try {
       const value = await this.#callInsideHook(job);
       if (types.isGeneratorObject(value)) throw new PermanentError("the handler returned a generator, whose code has not run");
-      return { result: this.#storable(job, value) };
+      return this.#completion(job, value);
     } catch (error) {
       if (job.signal.aborted) return { reason: "given_back" };
       if (error instanceof Snooze) return { reason: "snoozed", retry_after_seconds: clamp(error.seconds, MAX_DELAY_SECONDS) };
@@ -376,13 +427,17 @@ export class Worker {
   }
 
   /** The handler has done its work, so a result that cannot be stored must not fail the job. */
-  #storable(job: RunningJob, value: unknown): unknown {
+  #completion(job: RunningJob, value: unknown): Outcome {
     try {
-      return asResult(value);
+      return { result: asResult(value) };
     } catch (error) {
-      this.#options.logger.warn(`${job.kind} ${job.id} is completed without its result: ${error}`);
-      return null;
+      return this.#withoutResult(job, error);
     }
+  }
+
+  #withoutResult({ kind, id }: Pick<ClaimedJob, "kind" | "id">, error: unknown): Outcome {
+    this.#options.logger.warn(`${kind} ${id} is completed without its result: ${error}`);
+    return { result: null, result_dropped: truncate(`the result cannot be stored: ${error}`) };
   }
 
   /**
@@ -394,13 +449,13 @@ export class Worker {
     const { signal } = attempt.reported;
     const longestPause = (attempt.claimed.lease_seconds * 1000) / 3;
     const pause = Math.min(longestPause, HEARTBEAT_MS);
-    let began = performance.now();
-    let progress = attempt.progress;
+    let began = attempt.began;
+    let progress: ProgressInput | null = null;
     let hasFailed = false;
-    while (!attempt.isLost) {
+    for (let longestSleep = PROGRESS_MS - SHORT_JOB_MS; !attempt.isLost; longestSleep = PROGRESS_MS) {
       // A server that is in trouble gets only the heartbeats that the lease needs.
       const due = began + (hasFailed ? longestPause : pause);
-      await sleep(clamp(due - performance.now(), PROGRESS_MS), signal);
+      await sleep(clamp(due - performance.now(), longestSleep), signal);
       const now = performance.now();
       const end = attempt.deadline + (attempt.keepsKey ? this.#options.stuckSeconds * 1000 : 0);
       if (signal.aborted || now >= end - Math.min(pause, PROGRESS_MS)) return;
@@ -449,8 +504,7 @@ export class Worker {
         const shutdownEnds = Math.max(this.#deadline, began + UNWIND_MS);
         const left = Math.min(began + REPORT_MS, shutdownEnds) - performance.now();
         if (isRejected && "result" in outcome && outcome.result !== null) {
-          this.#options.logger.warn(`${kind} ${id} is completed without its result: ${error}`);
-          outcome = { result: null };
+          outcome = this.#withoutResult({ kind, id }, error);
         } else if (isRejected || isLost(error) || left <= 0) {
           return this.#options.logger.warn(`cannot report on ${kind} ${id}: ${error}`);
         }
@@ -461,32 +515,22 @@ export class Worker {
     }
   }
 
-  /** Completes a job together with the others that finish while a request is in flight. */
-  #complete(completion: Completion): Promise<CompletedJob> {
-    return new Promise((resolve, reject) => {
-      this.#completions.push({ completion, resolve, reject });
-      if (this.#isCompleting) return;
-      this.#isCompleting = true;
-      setImmediate(() => void this.#sendCompletions());
-    });
+  /** Completes a job together with the others that finish at about the same time. */
+  async #complete(completion: Completion): Promise<CompletedJob> {
+    const result = await this.#completions.call("", completion, this.#reportOptions.timeoutMs);
+    if ("problem" in result) throw problemError(result.problem);
+    return result;
   }
 
-  async #sendCompletions(): Promise<void> {
-    while (this.#completions.length > 0) {
-      const batch = this.#completions.splice(0, MAX_BATCH);
-      try {
-        const { results } = await this.#stanchion.completeJobs({ jobs: batch.map(({ completion }) => completion) }, this.#reportOptions);
-        batch.forEach(({ resolve, reject }, index) => {
-          const result = results[index]!;
-          if ("problem" in result) reject(problemError(result.problem));
-          else resolve(result);
-        });
-      } catch (error) {
-        // The waiting ones fail too, so that they do not sit through one timeout for each batch.
-        [...batch, ...this.#completions.splice(0)].forEach(({ reject }) => reject(error));
-      }
-    }
-    this.#isCompleting = false;
+  /** Also claims a job for each slot that the request frees. They take over those slots before the loop of claims sees them. */
+  async #sendCompletions(jobs: Completion[]): Promise<CompletionResult[]> {
+    const next = this.#stopping.signal.aborted ? undefined : { queue: this.#options.queue, claim: { ...this.#claim, max: jobs.length } };
+    const timeoutMs = Math.max(this.#reportOptions.timeoutMs, next ? CLAIM_TIMEOUT_MS : 0);
+    const { results, claimed } = await this.#stanchion.completeJobs({ jobs, next }, { ...ONCE, timeoutMs });
+    checkResponse(Array.isArray(results) && results.length === jobs.length && (claimed ?? []).every((job) => job?.lease));
+    this.#isConnected ||= claimed !== undefined;
+    claimed?.forEach((job) => this.#start(job));
+    return results;
   }
 }
 

@@ -4,6 +4,7 @@ from ._client import AsyncStanchion, Stanchion
 from ._errors import (
     ForbiddenError,
     InsufficientStockError,
+    JobPendingError,
     LeaseLostError,
     NetworkError,
     NotFoundError,
@@ -25,6 +26,7 @@ __all__ = [
     "ForbiddenError",
     "InsufficientStockError",
     "JobKind",
+    "JobPendingError",
     "LeaseLostError",
     "NetworkError",
     "NotFoundError",

@@ -5,12 +5,14 @@ from collections.abc import Awaitable, Callable, Mapping
 from typing import TypeVar, Unpack, cast
 
 from ._checks import check_in_bulk, check_in_bulk_async
-from ._errors import PreconditionFailedError
+from ._errors import PreconditionFailedError, StanchionError
 from ._operations import AsyncOperations, Operations
 from ._transport import RequestOptions, Settings, backoff, etag_of
+from ._waits import Wait
 from .types import (
     Check,
     CheckInput,
+    Job,
     LimitDecision,
     Product,
     ProductPage,
@@ -42,6 +44,21 @@ class Stanchion(Operations):
         if timeout := _bulk_timeout(self._settings, idempotency_key, options):
             return cast(LimitDecision, check_in_bulk(self, check, timeout).decision)
         return cast(LimitDecision, self.check_limits(cast(CheckInput, check), idempotency_key=idempotency_key, **options))
+
+    def wait_for_job(self, id: str, *, seconds: float, headers: Mapping[str, str] | None = None) -> Job:
+        """Wait until a job is completed, dead or cancelled, and return it, so look at its `state`.
+
+        If it has not ended after `seconds`, raise `JobPendingError`, and the job goes on. It outlasts outages of the server within that
+        time.
+        """
+        wait = Wait(seconds, headers)
+        while True:
+            try:
+                if wait.has_ended(job := self.get_job(id, **wait.options())):
+                    return job
+            except StanchionError as error:
+                wait.note_failure(error)
+            time.sleep(wait.pause())
 
     def modify_product(self, product: str, change: Callable[[ProductPage], ProductPatch], **options: Unpack[RequestOptions]) -> Product:
         """Read a product by its id or slug, and apply the patch that `change` returns.
@@ -83,6 +100,17 @@ class AsyncStanchion(AsyncOperations):
         if timeout := _bulk_timeout(self._settings, idempotency_key, options):
             return cast(LimitDecision, (await check_in_bulk_async(self, check, timeout)).decision)
         return cast(LimitDecision, await self.check_limits(cast(CheckInput, check), idempotency_key=idempotency_key, **options))
+
+    async def wait_for_job(self, id: str, *, seconds: float, headers: Mapping[str, str] | None = None) -> Job:
+        """Like `Stanchion.wait_for_job`."""
+        wait = Wait(seconds, headers)
+        while True:
+            try:
+                if wait.has_ended(job := await self.get_job(id, **wait.options())):
+                    return job
+            except StanchionError as error:
+                wait.note_failure(error)
+            await asyncio.sleep(wait.pause())
 
     async def modify_product(
         self, product: str, change: AsyncChange[ProductPage, ProductPatch], **options: Unpack[RequestOptions]

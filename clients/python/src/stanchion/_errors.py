@@ -6,7 +6,7 @@ from typing import Any, Literal, NotRequired, TypedDict, cast
 
 import httpx
 
-from .types import FieldProblem, Reservation
+from .types import FieldProblem, Job, Reservation
 
 
 class StanchionError(Exception):
@@ -24,6 +24,18 @@ class UnknownOutcomeError(StanchionError):
         super().__init__(message)
         self.idempotency_key = idempotency_key
         """If this is set, repeat the call with it to learn the outcome. Otherwise, read the resource."""
+
+
+class JobPendingError(StanchionError):
+    """A job has not ended in the time that you waited for it. It goes on."""
+
+    def __init__(self, job: Job) -> None:
+        super().__init__(job)
+        self.job = job
+        """Its latest state."""
+
+    def __str__(self) -> str:
+        return f"the job {self.job['id']} is still {self.job['state']}"
 
 
 class ProblemError(StanchionError):

@@ -43,9 +43,11 @@ class RunningJob(Generic[Args]):
         self.claimed = claimed
         """All fields of the claim, such as `traceparent`."""
         self._progress: ProgressInput | None = None
-        self._deadline = time.monotonic() + claimed["timeout_seconds"]
+        self._began = time.monotonic()
+        self._deadline = self._began + claimed["timeout_seconds"]
         # The job has a concurrency key, and the server lets its heartbeats keep it beyond the timeout.
         self._keeps_key = claimed.get("can_keep_key", False)
+        self._is_supervised = False
         self._is_lost = False
         self._is_stuck = False
         self._thread_id = 0
@@ -93,7 +95,7 @@ class RunningJob(Generic[Args]):
 
 
 Handler = Callable[[RunningJob[Any]], object]
-"""Runs a job, and can be a coroutine function. Its return value, up to 4 KiB of JSON, becomes the job's result."""
+"""Runs a job, and can be a coroutine function. Its return value, up to 64 KiB of JSON, becomes the job's result."""
 
 
 class JobKind(Generic[Args]):

@@ -614,6 +614,14 @@ class Operations(Transport):
             "types.Enqueued", self._send(Route("POST", "/v1/jobs", "keyed", "json", body=body, idempotency_key=idempotency_key), options)
         )
 
+    def enqueue_job_batch(self, body: types.EnqueueBatch, **options: Unpack[RequestOptions]) -> types.EnqueueBatchResults:
+        """Enqueue jobs for independent callers (`POST /v1/jobs/batch`).
+
+        Handles up to 100 requests of `POST /v1/jobs` together, normally in one commit. Each has its own idempotency key, trace and
+        response, and counts toward your rate limits like that request. The TypeScript and Python clients use this route by
+        themselves for concurrent calls."""
+        return cast("types.EnqueueBatchResults", self._send(Route("POST", "/v1/jobs/batch", "safe", "json", body=body), options))
+
     def enqueue_jobs(
         self, body: types.JobsInput, *, idempotency_key: str | None = None, **options: Unpack[RequestOptions]
     ) -> types.EnqueueResults:
@@ -637,8 +645,12 @@ class Operations(Transport):
         """Complete several jobs (`POST /v1/jobs/complete`).
 
         Each job has its own result. A job with an expired lease or an invalid item does not affect the others. Repeating the request
-        is safe."""
-        return cast("types.CompletionResults", self._send(Route("POST", "/v1/jobs/complete", "safe", "json", body=body), options))
+        is safe.
+
+        With `next`, the same commit claims further jobs. That claim never waits, and its refusal does not affect the results. It
+        gets jobs only if this request has completed all of its valid items, so a repeated request claims nothing. If it gets too
+        few, send an ordinary claim."""
+        return cast("types.CompletionResults", self._send(Route("POST", "/v1/jobs/complete", "safe", "exact", body=body), options))
 
     def discard_jobs(self, body: types.JobSelection, **options: Unpack[RequestOptions]) -> types.ChangedJobs:
         """Discard several dead letters (`POST /v1/jobs/discard`).
@@ -657,12 +669,14 @@ class Operations(Transport):
         the remaining jobs stay as they are."""
         return cast("types.ChangedJobs", self._send(Route("POST", "/v1/jobs/retry", "never", "json", body=body), options))
 
-    def get_job(self, id: str, **options: Unpack[RequestOptions]) -> types.Job:
+    def get_job(self, id: str, *, wait_seconds: int | None = None, **options: Unpack[RequestOptions]) -> types.Job:
         """Get a job (`GET /v1/jobs/{id}`).
 
         With `jobs:enqueue`, you can read only jobs that were enqueued with the same credentials; with `jobs:admin`, you can read all
         jobs. Finished jobs and their results are kept for the configured retention time."""
-        return cast("types.Job", self._send(Route("GET", f"/v1/jobs/{segment(id)}", "safe", "exact"), options))
+        return cast(
+            "types.Job", self._send(Route("GET", f"/v1/jobs/{segment(id)}", "safe", "exact", query={"wait_seconds": wait_seconds}), options)
+        )
 
     def cancel_job(self, id: str, **options: Unpack[RequestOptions]) -> types.Job:
         """Cancel a job (`POST /v1/jobs/{id}/cancel`).
@@ -2606,8 +2620,11 @@ class Operations(Transport):
 
         A new webhook gets all changes after this request. An existing one keeps its secret and its waiting events. The caller also
         needs the scopes of the old and the new event types: `catalog:read` for products and images, `catalog:write` for categories,
-        `stock:read` for stock and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is safe; if the
-        response with the secret was lost, rotate the secret.
+        `stock:read` for stock and reservations, `jobs:read` for `job.dead`, and `ops` for incidents. Repeating the request is safe;
+        if the response with the secret was lost, rotate the secret.
+
+        `job.completed` and `job.cancelled` cover the jobs that the first caller to add them can read: its own with `jobs:enqueue`,
+        or all with `jobs:admin`, within its queues. From then on, only callers who can read those jobs can manage the webhook.
 
         Product events name the slugs of drafts only if the webhook was created with `catalog:write`. Changing the URL of such a
         webhook requires that scope too."""
@@ -3358,6 +3375,14 @@ class AsyncOperations(AsyncTransport):
             await self._send(Route("POST", "/v1/jobs", "keyed", "json", body=body, idempotency_key=idempotency_key), options),
         )
 
+    async def enqueue_job_batch(self, body: types.EnqueueBatch, **options: Unpack[RequestOptions]) -> types.EnqueueBatchResults:
+        """Enqueue jobs for independent callers (`POST /v1/jobs/batch`).
+
+        Handles up to 100 requests of `POST /v1/jobs` together, normally in one commit. Each has its own idempotency key, trace and
+        response, and counts toward your rate limits like that request. The TypeScript and Python clients use this route by
+        themselves for concurrent calls."""
+        return cast("types.EnqueueBatchResults", await self._send(Route("POST", "/v1/jobs/batch", "safe", "json", body=body), options))
+
     async def enqueue_jobs(
         self, body: types.JobsInput, *, idempotency_key: str | None = None, **options: Unpack[RequestOptions]
     ) -> types.EnqueueResults:
@@ -3381,8 +3406,12 @@ class AsyncOperations(AsyncTransport):
         """Complete several jobs (`POST /v1/jobs/complete`).
 
         Each job has its own result. A job with an expired lease or an invalid item does not affect the others. Repeating the request
-        is safe."""
-        return cast("types.CompletionResults", await self._send(Route("POST", "/v1/jobs/complete", "safe", "json", body=body), options))
+        is safe.
+
+        With `next`, the same commit claims further jobs. That claim never waits, and its refusal does not affect the results. It
+        gets jobs only if this request has completed all of its valid items, so a repeated request claims nothing. If it gets too
+        few, send an ordinary claim."""
+        return cast("types.CompletionResults", await self._send(Route("POST", "/v1/jobs/complete", "safe", "exact", body=body), options))
 
     async def discard_jobs(self, body: types.JobSelection, **options: Unpack[RequestOptions]) -> types.ChangedJobs:
         """Discard several dead letters (`POST /v1/jobs/discard`).
@@ -3401,12 +3430,15 @@ class AsyncOperations(AsyncTransport):
         the remaining jobs stay as they are."""
         return cast("types.ChangedJobs", await self._send(Route("POST", "/v1/jobs/retry", "never", "json", body=body), options))
 
-    async def get_job(self, id: str, **options: Unpack[RequestOptions]) -> types.Job:
+    async def get_job(self, id: str, *, wait_seconds: int | None = None, **options: Unpack[RequestOptions]) -> types.Job:
         """Get a job (`GET /v1/jobs/{id}`).
 
         With `jobs:enqueue`, you can read only jobs that were enqueued with the same credentials; with `jobs:admin`, you can read all
         jobs. Finished jobs and their results are kept for the configured retention time."""
-        return cast("types.Job", await self._send(Route("GET", f"/v1/jobs/{segment(id)}", "safe", "exact"), options))
+        return cast(
+            "types.Job",
+            await self._send(Route("GET", f"/v1/jobs/{segment(id)}", "safe", "exact", query={"wait_seconds": wait_seconds}), options),
+        )
 
     async def cancel_job(self, id: str, **options: Unpack[RequestOptions]) -> types.Job:
         """Cancel a job (`POST /v1/jobs/{id}/cancel`).
@@ -5407,8 +5439,11 @@ class AsyncOperations(AsyncTransport):
 
         A new webhook gets all changes after this request. An existing one keeps its secret and its waiting events. The caller also
         needs the scopes of the old and the new event types: `catalog:read` for products and images, `catalog:write` for categories,
-        `stock:read` for stock and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is safe; if the
-        response with the secret was lost, rotate the secret.
+        `stock:read` for stock and reservations, `jobs:read` for `job.dead`, and `ops` for incidents. Repeating the request is safe;
+        if the response with the secret was lost, rotate the secret.
+
+        `job.completed` and `job.cancelled` cover the jobs that the first caller to add them can read: its own with `jobs:enqueue`,
+        or all with `jobs:admin`, within its queues. From then on, only callers who can read those jobs can manage the webhook.
 
         Product events name the slugs of drafts only if the webhook was created with `catalog:write`. Changing the URL of such a
         webhook requires that scope too."""

@@ -12,7 +12,7 @@ from types import FrameType
 
 from ._transport import encode
 
-MAX_RESULT_BYTES = 4096
+MAX_RESULT_BYTES = 65_536
 MAX_MESSAGE_LENGTH = 2000
 # An error and its causes share one message, so more of them would leave no room for their stacks.
 MAX_ERRORS = 4
@@ -31,6 +31,8 @@ def truncate(message: str) -> str:
 
 def as_result(value: object) -> object:
     """Return a copy of a handler's return value that can be stored, or raise."""
+    if value is None:
+        return None
     content = encode(_with_strings(value))
     if len(content) > MAX_RESULT_BYTES:
         raise ValueError(f"it has more than {MAX_RESULT_BYTES} bytes")

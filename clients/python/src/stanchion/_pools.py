@@ -21,12 +21,14 @@ from typing import TYPE_CHECKING, Generic, TypeVar
 import httpx
 
 from . import _urllib3
-from ._batches import AsyncBatcher, Batcher
+from ._batches import AsyncBatcher, Batcher, Bounds
+from ._enqueues import AsyncEnqueues, Enqueues
 
 if TYPE_CHECKING:
     from . import _aiohttp
 
 MAX_CONNECTIONS = 100
+MAX_CHECKS_BYTES = 16_000
 # The slots are the bound, so httpx needs none.
 LIMITS = httpx.Limits(max_connections=None, max_keepalive_connections=20)
 BUSY = "all connections are busy; close unfinished downloads, or raise `max_connections`"
@@ -56,7 +58,8 @@ class Pool:
     def __init__(self, url: str, create_http: Callable[[], httpx.Client] | None, size: int) -> None:
         self.http = create_http() if create_http else httpx.Client(limits=LIMITS, verify=_tls_context(os.getpid()))
         self.fast = _urllib3.Sender(url, size, _tls_context(os.getpid())) if not create_http and _is_direct(url) else None
-        self.batcher = Batcher(size)
+        self.batcher = Batcher(Bounds(size, MAX_CHECKS_BYTES))
+        self.enqueues = Enqueues(self.fast.send, size) if self.fast else None
         self._slots = threading.Semaphore(size)
 
     def close(self) -> None:
@@ -77,7 +80,8 @@ class AsyncPool:
     def __init__(self, url: str, create_http: Callable[[], httpx.AsyncClient] | None, size: int) -> None:
         self.http = create_http() if create_http else httpx.AsyncClient(limits=LIMITS, verify=_tls_context(os.getpid()))
         self.fast = load_async_sender()(_tls_context(os.getpid())) if not create_http and _is_direct(url) else None
-        self.batcher = AsyncBatcher(size, self.take_slot)
+        self.batcher = AsyncBatcher(Bounds(size, MAX_CHECKS_BYTES), self.take_slot)
+        self.enqueues = AsyncEnqueues(self.fast.send, size) if self.fast else None
         self._slots = asyncio.Semaphore(size)
 
     async def aclose(self) -> None:

@@ -8,6 +8,7 @@ import asyncio
 import copy
 import functools
 import json
+import os
 import random
 import re
 import time
@@ -22,6 +23,7 @@ from urllib.parse import quote
 import httpx
 
 from ._downloads import AsyncBody, Body, with_body
+from ._enqueues import Enqueue
 from ._errors import NetworkError, ProblemError, UnknownOutcomeError, is_temporary, problem_error
 from ._messages import RawHeaders, Reply, Request
 from ._pools import MAX_CONNECTIONS, AsyncPool, Pool, Pools, check_pool_options, load_async_sender
@@ -230,13 +232,17 @@ class Call:
         if route.idempotency_key is not None:
             headers["idempotency-key"] = _header_value("idempotency_key", route.idempotency_key)
         elif route.retry == "keyed":
-            headers.setdefault("idempotency-key", uuid.uuid4().hex)
+            # It starts with the time, so that the database stores recent keys together.
+            headers.setdefault("idempotency-key", f"{time.time_ns():x}{os.urandom(12).hex()}")
         timeout = httpx.Timeout(settings.timeout_of(options, TIMEOUT_SECONDS if route.file is None else FILE_TIMEOUT_SECONDS))
         query = {name: _parameter(name, value) for name, value in route.query.items() if value is not None}
         query_string = str(httpx.QueryParams(query)) if query else ""
         self.request = Request(route.method, settings.url + route.path, query_string, headers, content, timeout)
         # Whether the request needs none of the features of httpx.
         self.is_plain = route.returns != "stream" and len(content or b"") <= MAX_PLAIN_BYTES
+        self.enqueue: Enqueue | None = None
+        if self.is_plain and route.method == "POST" and route.path == "/v1/jobs" and isinstance(route.body, Mapping):
+            self.enqueue = Enqueue(self.request, is_unique=bool(route.body.get("unique")))
         # Only a read follows redirects. They would turn a POST into a GET, whose success means nothing.
         self.is_read = route.method == "GET"
         self._url = settings.url
@@ -352,7 +358,11 @@ class Transport:
         while True:
             try:
                 with pool.take_slot(call.request.timeout.pool) as cleanup:
-                    reply = pool.fast.send(call.request) if pool.fast and call.is_plain else None
+                    reply = None
+                    if pool.enqueues and call.enqueue:
+                        reply = pool.enqueues.send(call.enqueue)
+                    elif pool.fast and call.is_plain:
+                        reply = pool.fast.send(call.request)
                     if reply is None or call.is_redirected(reply):
                         response = pool.http.send(call.request.for_httpx(pool.http), stream=True, follow_redirects=call.is_read)
                         cleanup.callback(response.close)
@@ -413,7 +423,11 @@ class AsyncTransport:
             try:
                 async with slot or await pool.take_slot(call.request.timeout.pool) as cleanup:
                     slot = None
-                    reply = await pool.fast.send(call.request) if pool.fast and call.is_plain else None
+                    reply = None
+                    if pool.enqueues and call.enqueue:
+                        reply = await pool.enqueues.send(call.enqueue)
+                    elif pool.fast and call.is_plain:
+                        reply = await pool.fast.send(call.request)
                     if reply is None or call.is_redirected(reply):
                         response = await pool.http.send(call.request.for_httpx(pool.http), stream=True, follow_redirects=call.is_read)
                         cleanup.push_async_callback(response.aclose)

@@ -682,7 +682,12 @@ class CompleteInput(TypedDict):
     """
     result: NotRequired[Any]
     """
-    Result for the producer: any JSON value of at most 4 KiB.
+    Result for the producer: any JSON value of at most 64 KiB.
+    """
+    result_dropped: NotRequired[str | None]
+    """
+    Reason why the job's result cannot be reported, such as its size. The job shows it as its
+    `message`. Cannot be combined with `result`.
     """
 
 
@@ -705,18 +710,12 @@ class Completion(TypedDict):
     """
     result: NotRequired[Any]
     """
-    Result for the producer: any JSON value of at most 4 KiB.
+    Result for the producer: any JSON value of at most 64 KiB.
     """
-
-
-class CompletionsInput(TypedDict):
+    result_dropped: NotRequired[str | None]
     """
-    Jobs to complete.
-    """
-
-    jobs: list[Completion]
-    """
-    Jobs to complete, each with its `attempt` and `lease`.
+    Reason why the job's result cannot be reported, such as its size. The job shows it as its
+    `message`. Cannot be combined with `result`.
     """
 
 
@@ -1066,6 +1065,8 @@ EventType: TypeAlias = Literal[
     "order.returned",
     "order.updated",
     "job.dead",
+    "job.completed",
+    "job.cancelled",
     "incident.opened",
     "incident.mitigation_started",
     "incident.mitigation_ended",
@@ -1829,6 +1830,22 @@ How many tokens a bucket has before its first use.
 """
 
 
+class ItemResponse(TypedDict):
+    """
+    The response that an item would get on its own.
+    """
+
+    status: int
+    headers: dict[str, str]
+    """
+    Headers, such as `location` and `retry-after`.
+    """
+    body: Any
+    """
+    An `Enqueued` or a problem.
+    """
+
+
 Jitter: TypeAlias = Literal["full", "equal", "none"]
 """
 Random part of a delay.
@@ -2481,6 +2498,19 @@ class PasswordLinkInput(TypedDict):
     """
 
 
+class PausedQueue(TypedDict):
+    """
+    Queue from which no jobs are claimed. Jobs can still be enqueued.
+    """
+
+    queue: str
+    switch: str
+    """
+    Switch that pauses the queue: `queue.NAME`, or `read-only` for a queue whose jobs write to
+    the catalog.
+    """
+
+
 class PersonCreation(TypedDict):
     """
     Something that a person has set up.
@@ -2891,8 +2921,8 @@ class Queue(TypedDict):
     """
     blocked: int
     """
-    Number of jobs that are due but wait for a slot of their concurrency key, counted up to
-    10,000. They are not part of `backlog`.
+    Number of jobs that are due but wait for a slot of their concurrency key or for the jobs in
+    their `after`, counted up to 10,000. They are not part of `backlog`.
     """
     oldest_blocked_age_seconds: float
     """
@@ -4402,6 +4432,10 @@ class JobWebhookEventData(TypedDict):
     """
     Version of the resource after the change. It increases with each change of the same key.
     """
+    queue: NotRequired[str]
+    """
+    The job's queue. `job.dead` does not have it.
+    """
 
 
 class IncidentWebhookEventData(TypedDict):
@@ -4604,7 +4638,7 @@ class OrderWebhookEvent(TypedDict):
 
 
 class JobWebhookEvent(TypedDict):
-    type: Literal["job.dead"]
+    type: Literal["job.dead", "job.completed", "job.cancelled"]
     specversion: str
     id: str
     """
@@ -4686,6 +4720,8 @@ EventPattern: TypeAlias = Literal[
     "order.returned",
     "order.updated",
     "job.dead",
+    "job.completed",
+    "job.cancelled",
     "incident.opened",
     "incident.mitigation_started",
     "incident.mitigation_ended",
@@ -5210,6 +5246,14 @@ class CompletionResults(TypedDict):
     """
     One result for each job, in the order of the request.
     """
+    claimed: NotRequired[list[ClaimedJob]]
+    """
+    The jobs that `next` has claimed; missing without `next`, or if it was refused.
+    """
+    claim_problem: NotRequired[Problem]
+    """
+    Reason why `next` was refused. Its pointers are relative to `next`.
+    """
 
 
 ConfirmationInputLines: TypeAlias = list[Line]
@@ -5318,6 +5362,17 @@ class Drill(TypedDict):
     fault_starts_at: str | None
     """
     Start of the fault; `null` without a fault.
+    """
+
+
+class EnqueueBatchResults(TypedDict):
+    """
+    Responses to independent requests.
+    """
+
+    results: list[ItemResponse]
+    """
+    One response for each item, in the order of the request.
     """
 
 
@@ -6181,6 +6236,21 @@ class MovementPage(TypedDict):
     """
 
 
+class NextJobs(TypedDict):
+    """
+    Request for the jobs that replace the completed ones.
+    """
+
+    queue: str
+    """
+    Name of the queue.
+    """
+    claim: ClaimInput
+    """
+    A body of `POST /v1/queues/{queue}/claim`. Its `wait_seconds` must be 0 or missing.
+    """
+
+
 class OverrideInput(TypedDict):
     """
     Rate and burst for one key.
@@ -6404,8 +6474,9 @@ class QueueList(TypedDict):
     """
     Number of workers that the load requires, with the given `drain_seconds` and `slots`. It is
     not rounded. It is 0 if no job has arrived, waited or run for 30 seconds. Parked jobs count
-    as one running job. Blocked jobs count as far as their concurrency keys let them run, and a
-    queue with a rate needs no more workers than the rate keeps busy.
+    as one running job. Blocked jobs count as far as their concurrency keys let them run, and
+    not at all while they wait for the jobs in their `after`. A queue with a rate needs no more
+    workers than the rate keeps busy.
     """
     items: list[Queue]
     """
@@ -6415,6 +6486,11 @@ class QueueList(TypedDict):
     rates: list[RatedQueue]
     """
     Queues that have a rate, with or without jobs.
+    """
+    paused: list[PausedQueue]
+    """
+    Queues from which no jobs are claimed, by name. A queue that its own switch pauses is listed
+    with or without jobs.
     """
 
 
@@ -7112,6 +7188,11 @@ class UniqueInput(TypedDict):
     """
     States in which the job prevents duplicates; default `unfinished`.
     """
+    expedite: NotRequired[bool]
+    """
+    If this is a duplicate of your own job that has never started, that job takes the earlier
+    start and the more urgent priority of the two. By default, it stays as it is.
+    """
 
 
 class UnsoldReport(ReportPage):
@@ -7354,7 +7435,7 @@ class WebhookInput(TypedDict):
     types: list[EventPattern]
     """
     Event types, or patterns such as `product.*`. `*` omits `order.*` and `quantity.changed`,
-    and `feed.gap` is always sent.
+    and `feed.gap` is always sent. `job.completed` and `job.cancelled` must be listed by name.
     """
     window: NotRequired[int | None]
     """
@@ -7712,6 +7793,18 @@ class ChangedJobs(TypedDict):
     """
 
 
+class CompletionsInput(TypedDict):
+    """
+    Jobs to complete.
+    """
+
+    jobs: list[Completion]
+    """
+    Jobs to complete, each with its `attempt` and `lease`.
+    """
+    next: NotRequired[NextJobs | None]
+
+
 class ConfirmationInput(TypedDict):
     """
     The paid units of a reservation.
@@ -7901,6 +7994,10 @@ class Job(TypedDict):
     """
     Result that the worker returned with the completion; otherwise `null`.
     """
+    result_dropped: bool
+    """
+    Whether the job has completed, but its result could not be stored. `message` says why.
+    """
     producer: NotRequired[str | None]
     """
     Credentials that enqueued the job or created its schedule, such as `key:ID`, or `role:NAME`
@@ -7915,13 +8012,25 @@ class Job(TypedDict):
     concurrency: NotRequired[Concurrency | None]
     blocked: bool
     """
-    Whether the job is due, but waits for a slot of its concurrency key. Its `state` is
-    `waiting`.
+    Whether the job is due, but waits for other jobs or for a slot of its concurrency key. Its
+    `state` is `waiting`.
+    """
+    blocked_since: NotRequired[str | None]
+    """
+    Time since which it has been blocked.
+    """
+    waiting_for: list[str]
+    """
+    Those jobs of `after` that have not completed, dead letters first.
+    """
+    notify: bool
+    """
+    Whether its end sends the event `job.completed` or `job.cancelled`.
     """
     blocked_by: NotRequired[str | None]
     """
-    The oldest job that has such a slot; `null` unless this job is blocked, and for a moment
-    before it is admitted.
+    The first job that it is waiting for, or else the oldest job that has such a slot; `null`
+    unless this job is blocked, and for a moment before it is unblocked.
     """
     attempt: int
     """
@@ -7970,7 +8079,7 @@ class Job(TypedDict):
     last_reason: NotRequired[JobReason | None]
     message: NotRequired[str | None]
     """
-    Error message of a dead letter or a cancelled job.
+    Error message of a dead letter or a cancelled job, or the reason for `result_dropped`.
     """
     attempts: list[JobAttempt]
     """
@@ -8009,6 +8118,17 @@ class JobInput(TypedDict):
     Delay before the job starts, at most ten years. Cannot be combined with `run_at`.
     """
     unique: NotRequired[UniqueInput | None]
+    after: NotRequired[list[str] | None]
+    """
+    Jobs that must complete before this one starts. They must be stored, and you must be allowed
+    to read them. A dead letter keeps this job blocked until it is retried. If one is cancelled,
+    discarded or expires, this job is cancelled too. Cannot be combined with `unique`.
+    """
+    notify: NotRequired[bool | None]
+    """
+    Whether to send the event `job.completed` or `job.cancelled` when the job ends; default
+    `false`.
+    """
     concurrency: NotRequired[ConcurrencyInput | None]
     policy: NotRequired[PolicyInput]
     """
@@ -8401,7 +8521,9 @@ class ScheduleDefinition(TypedDict):
 
     cron: str
     """
-    Cron expression: minute, hour, day of the month, month and day of the week.
+    Cron expression: minute, hour, day of the month, month and day of the week. A step must not
+    be larger than its field's number of values. If one of the two day fields starts with `*`, a
+    day has to match both, and otherwise only one of them.
     """
     time_zone: NotRequired[str]
     """
@@ -8409,7 +8531,7 @@ class ScheduleDefinition(TypedDict):
     """
     job: JobInput
     """
-    Job to enqueue, as for `POST /v1/jobs` but without `run_at`.
+    Job to enqueue, as for `POST /v1/jobs` but without `run_at` and `after`.
     """
 
 
@@ -8732,6 +8854,26 @@ class ActionPreview(TypedDict):
     warnings: list[ActionWarning]
     """
     Changes that are valid, but often a mistake.
+    """
+
+
+class EnqueueItem(TypedDict):
+    """
+    A request of `POST /v1/jobs`.
+    """
+
+    job: JobInput
+    """
+    Its body.
+    """
+    idempotency_key: str
+    """
+    Its `Idempotency-Key`. You can repeat the item on either route.
+    """
+    traceparent: NotRequired[str | None]
+    """
+    Its `traceparent`. The job never continues the trace of the batch's sender, which may belong
+    to another item.
     """
 
 
@@ -9058,6 +9200,10 @@ class Schedule(TypedDict):
     """
     Next time at which a job is enqueued.
     """
+    warning: NotRequired[str | None]
+    """
+    What is wrong with the schedule's times, such as a step that is too large; usually `null`.
+    """
 
 
 class ScheduleList(TypedDict):
@@ -9069,3 +9215,11 @@ class ScheduleList(TypedDict):
     """
     Schedules from the configuration, and then the others by name.
     """
+
+
+class EnqueueBatch(TypedDict):
+    """
+    Independent requests to enqueue a job.
+    """
+
+    items: list[EnqueueItem]

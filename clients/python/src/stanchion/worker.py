@@ -1,8 +1,8 @@
 """Runs the jobs of one queue.
 
 A job keeps its slot until its handler has ended and the server has its report. Its handler, its heartbeats and its timeout each have a
-thread, so none of them can delay the others by blocking. A claim is never aborted, because its response may already carry jobs, which would
-then count as crashed. Claims wait only briefly instead.
+thread, so none of them can delay the others by blocking. A short job gets only the first. A claim is never aborted, because its response
+may already carry jobs, which would then count as crashed. Claims wait only briefly instead.
 
 A timeout or a shutdown can decide a job's outcome while its handler is still running. If the job has a concurrency key, the report would
 let another attempt start beside that handler, so it waits for the handler, and the heartbeats continue.
@@ -17,16 +17,17 @@ import socket
 import threading
 import time
 from collections.abc import Awaitable, Callable, Mapping
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, nullcontext
 from typing import Any, Literal, TypedDict
 
+from ._batches import Batcher, Bounds
 from ._client import Stanchion
 from ._errors import LeaseLostError, NotFoundError, ProblemError, is_outage, problem_error
 from ._job import Handler, RunningJob, Stopped
-from ._outcomes import as_result, clamp, describe
+from ._outcomes import as_result, clamp, describe, truncate
 from ._process import ForkBoundary, exit_after, reset_in_children, stop_on_signal
-from ._transport import MAX_RETRY_AFTER_SECONDS, MAX_TIMEOUT_SECONDS, RequestOptions, backoff, required_field
+from ._transport import MAX_RETRY_AFTER_SECONDS, MAX_TIMEOUT_SECONDS, RequestOptions, Route, backoff, encode, required_field
 from .types import ClaimInput, Completion, FailInput, HeartbeatInput
 
 __all__ = ["Handler", "Health", "PermanentError", "RetryError", "RunningJob", "Snooze", "Stopped", "StuckError", "Worker"]
@@ -34,9 +35,11 @@ __all__ = ["Handler", "Health", "PermanentError", "RetryError", "RunningJob", "S
 CLAIM_WAIT_SECONDS = 2
 # Longer than the server's default timeout for a request, because the jobs of an abandoned claim count as crashed.
 CLAIM_TIMEOUT_SECONDS = 20
-# Maximum number of jobs in a claim, and in a request that completes them.
+# Maximum number of jobs in a claim.
 MAX_BATCH = 100
 MAX_DELAY_SECONDS = 30 * 24 * 3600
+# A job that is reported within this time gets no threads for its heartbeats and its timeout. The others get them within twice this time.
+SHORT_JOB_SECONDS = 0.05
 # Longest pause between heartbeats, whose responses carry cancellations.
 HEARTBEAT_SECONDS = 2
 # Pause before a heartbeat that has new progress.
@@ -100,7 +103,8 @@ class Worker:
         stuck_seconds: Time after a job's timeout at which a handler that is still running counts as stuck. It is also the longest time for
             which such a handler keeps its concurrency key, after a timeout or in a shutdown.
         max_stuck: Number of stuck handlers at which the worker shuts down; by default half of `concurrency`. `math.inf` means never.
-        report_timeout: Timeout in seconds for each attempt to report an outcome. A shutdown can exceed its grace period by this much.
+        report_timeout: Timeout in seconds for each attempt to report an outcome. One that also claims the next jobs gets at least 20. A
+            shutdown can exceed its grace period by this much.
         name: Name of this process, which no other process may share; by default the host name and the process id.
     """
 
@@ -154,8 +158,7 @@ class Worker:
         # Guards `_running`, and announces a free slot or the shutdown.
         self._changed = threading.Condition()
         self._grace_ends = math.inf
-        self._completions: list[tuple[Completion, Future[Any]]] = []
-        self._completing = threading.Lock()
+        self._completions = Batcher(Bounds(max_requests=2, max_bytes=256_000))
 
     def run(self) -> None:
         """Work until SIGINT, SIGTERM or `stop`, and then shut down. Another signal, at least two seconds later, ends the process.
@@ -220,6 +223,12 @@ class Worker:
 
     def _work(self) -> None:
         self._is_working = True
+        self._claim: ClaimInput = {
+            "worker": self._name or f"{socket.gethostname()}-{os.getpid()}",
+            "kinds": list(self._handlers),
+            "lease_seconds": self._lease_seconds,
+        }
+        _in_thread(self._supervise)
         with self._stanchion, reset_in_children(self._reset):
             try:
                 self._claim_jobs()
@@ -243,16 +252,11 @@ class Worker:
         for job in remaining:
             self._abandon(job, job._failure("given_back"))
         key_seconds = self._stuck_seconds if any(job._keeps_key for job in remaining) else 0
-        self._wait(lambda: all(job._reported.is_set() for job in self._running), key_seconds + UNWIND_SECONDS + self._report_timeout)
+        report_seconds = max(self._report_timeout, CLAIM_TIMEOUT_SECONDS)
+        self._wait(lambda: all(job._reported.is_set() for job in self._running), key_seconds + UNWIND_SECONDS + report_seconds)
 
     def _claim_jobs(self) -> None:
-        name = self._name or f"{socket.gethostname()}-{os.getpid()}"
-        claim: ClaimInput = {
-            "worker": name,
-            "kinds": list(self._handlers),
-            "lease_seconds": self._lease_seconds,
-            "wait_seconds": CLAIM_WAIT_SECONDS,
-        }
+        claim: ClaimInput = {**self._claim, "wait_seconds": CLAIM_WAIT_SECONDS}
         failures = 0
         while True:
             running = self._wait(lambda: self._is_stopping() or len(self._running) < self._concurrency)
@@ -272,15 +276,27 @@ class Worker:
                 continue
             failures = 0
             self._is_connected = True
-            for job in jobs:
-                with self._changed:
-                    self._running.add(job)
-                _in_thread(self._renew, job)
-                _in_thread(self._watch, job)
-                _in_thread(self._perform, job)
+            self._start(jobs)
             # A server that is shutting down does not wait.
             if not jobs:
                 self._wait(self._is_stopping, began + 0.1 - time.monotonic())
+
+    def _start(self, jobs: list[RunningJob]) -> None:
+        with self._changed:
+            self._running.update(jobs)
+        for job in jobs:
+            _in_thread(self._perform, job)
+
+    def _supervise(self) -> None:
+        """Start the heartbeats and the timeouts of the jobs that turn out not to be short."""
+        while self._is_working:
+            time.sleep(SHORT_JOB_SECONDS)
+            with self._changed:
+                jobs = [job for job in self._running if not job._is_supervised and time.monotonic() - job._began >= SHORT_JOB_SECONDS]
+            for job in jobs:
+                job._is_supervised = True
+                _in_thread(self._renew, job)
+                _in_thread(self._watch, job)
 
     def _perform(self, job: RunningJob) -> None:
         job._thread_id = threading.get_ident()
@@ -297,8 +313,7 @@ class Worker:
         if job.kind not in self._handlers:
             return job._failure("unknown_kind")
         try:
-            result = self._call_inside_hook(job)
-            return {"id": job.id, "attempt": job.attempt, "lease": job.claimed["lease"], "result": _storable(job, result)}
+            return _completion(job, self._call_inside_hook(job))
         # Even `SystemExit` must end the attempt, or its lease would be renewed until the timeout.
         except BaseException as error:
             if job._stopped.is_set():
@@ -374,13 +389,13 @@ class Worker:
         """
         longest_pause = job.claimed["lease_seconds"] / 3
         pause = min(longest_pause, HEARTBEAT_SECONDS)
-        began = time.monotonic()
+        began = now = job._began
         progress = None
         has_failed = False
         while not job._is_lost:
             # A server that is in trouble gets only the heartbeats that the lease needs.
             due = began + (longest_pause if has_failed else pause)
-            is_reported = job._reported.wait(min(PROGRESS_SECONDS, due - time.monotonic()))
+            is_reported = job._reported.wait(min(now + PROGRESS_SECONDS, due) - time.monotonic())
             now = time.monotonic()
             end = job._deadline + (self._stuck_seconds if job._keeps_key else 0)
             if is_reported or now >= end - min(pause, PROGRESS_SECONDS):
@@ -430,7 +445,9 @@ class Worker:
         with self._changed:
             if job._ended.is_set() and job._reported.is_set():
                 self._running.discard(job)
-            self._changed.notify_all()
+            # Usually the next job has already taken over the slot.
+            if len(self._running) < self._concurrency or self._is_stopping():
+                self._changed.notify_all()
 
     def _report(self, job: RunningJob, outcome: Any) -> None:
         """Repeat a report until the server has it. That is safe, because the lease lets the server apply it only once."""
@@ -444,9 +461,8 @@ class Worker:
                 elif failures == 0:
                     response = self._complete(outcome)
                 else:
-                    response = self._stanchion.complete_job(
-                        job.id, {"attempt": job.attempt, "lease": outcome["lease"], "result": outcome["result"]}, **self._once
-                    )
+                    report: Any = {name: value for name, value in outcome.items() if name != "id"}
+                    response = self._stanchion.complete_job(job.id, report, **self._once)
                 required_field(response, "id", str)
                 required_field(response, "state", str)
                 return
@@ -457,8 +473,7 @@ class Worker:
                 shutdown_ends = max(self._grace_ends + UNWIND_SECONDS, began) + UNWIND_SECONDS
                 left = min(began + REPORT_SECONDS, shutdown_ends) - time.monotonic()
                 if is_rejected and outcome.get("result") is not None:
-                    logger.warning("%s %s is completed without its result: %s", job.kind, job.id, error)
-                    outcome = {**outcome, "result": None}
+                    outcome = _without_result(job, error)
                 elif is_rejected or isinstance(error, LOST) or left <= 0:
                     return logger.warning("cannot report on %s %s: %s", job.kind, job.id, error)
                 # The beginning of a shutdown cuts a pause short, because it brings a nearer deadline.
@@ -466,35 +481,22 @@ class Worker:
                 failures += 1
 
     def _complete(self, completion: Completion) -> object:
-        """Complete a job together with the others that finish while a request is in flight."""
-        done: Future[Any] = Future()
-        with self._changed:
-            self._completions.append((completion, done))
-        with self._completing:
-            while not done.done():
-                self._send_completions()
-        result = done.result()
+        """Complete a job together with the others that finish at about the same time."""
+        result = self._completions.call("", encode(completion), self._report_timeout, self._send_completions)
         if "problem" in result:
             raise problem_error(result["problem"])
         return result
 
-    def _take_completions(self, count: int) -> list[tuple[Completion, Future[Any]]]:
-        with self._changed:
-            batch, self._completions = self._completions[:count], self._completions[count:]
-            return batch
-
-    def _send_completions(self) -> None:
-        batch = self._take_completions(MAX_BATCH)
-        try:
-            response = self._stanchion.complete_jobs({"jobs": [completion for completion, _ in batch]}, **self._once)
-            pairs = list(zip(batch, required_field(response, "results", list), strict=True))
-        except Exception as error:
-            # The waiting ones fail too, so that they do not sit through one timeout for each batch.
-            for _, done in batch + self._take_completions(self._concurrency):
-                done.set_exception(error)
-            return
-        for (_, done), result in pairs:
-            done.set_result(result)
+    def _send_completions(self, completions: list[bytes]) -> list[Any]:
+        """Also claim a job for each slot that the request frees. They take over those slots before the loop of claims sees them."""
+        next_jobs = None if self._is_stopping() else {"queue": self._queue, "claim": {**self._claim, "max": len(completions)}}
+        body = b'{"jobs":[%b],"next":%b}' % (b",".join(completions), encode(next_jobs))
+        timeout = max(self._report_timeout, CLAIM_TIMEOUT_SECONDS if next_jobs else 0)
+        response = self._stanchion._send(Route("POST", "/v1/jobs/complete", "never", "exact", body=body), {"timeout": timeout})
+        results: list[Any] = required_field(response, "results", list)
+        self._is_connected |= "claimed" in response
+        self._start([RunningJob(claimed) for claimed in response.get("claimed", [])])
+        return results
 
 
 def _in_thread(function: Callable[..., None], *arguments: object) -> None:
@@ -512,10 +514,14 @@ def _is_refusal(error: Exception) -> bool:
     return isinstance(error, ProblemError) and error.type != "unknown" and not is_outage(error)
 
 
-def _storable(job: RunningJob, value: object) -> object:
+def _completion(job: RunningJob, value: object) -> Completion:
     """The handler has done its work, so a result that cannot be stored must not fail the job."""
     try:
-        return as_result(value)
+        return {"id": job.id, "attempt": job.attempt, "lease": job.claimed["lease"], "result": as_result(value)}
     except Exception as error:
-        logger.warning("%s %s is completed without its result: %s", job.kind, job.id, error)
-        return None
+        return _without_result(job, error)
+
+
+def _without_result(job: RunningJob, error: Exception) -> Completion:
+    logger.warning("%s %s is completed without its result: %s", job.kind, job.id, error)
+    return {**_completion(job, None), "result_dropped": truncate(f"the result cannot be stored: {error}")}

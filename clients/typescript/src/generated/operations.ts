@@ -470,6 +470,17 @@ export class Operations extends Transport {
   }
 
   /**
+   * Enqueue jobs for independent callers (`POST /v1/jobs/batch`).
+   *
+   * Handles up to 100 requests of `POST /v1/jobs` together, normally in one commit. Each has its own idempotency key, trace and
+   * response, and counts toward your rate limits like that request. The TypeScript and Python clients use this route by themselves for
+   * concurrent calls.
+   */
+  enqueueJobBatch(body: schema.EnqueueBatch, options?: RequestOptions): Promise<schema.EnqueueBatchResults> {
+    return this.send({ method: "POST", path: `/v1/jobs/batch`, retry: "safe", returns: "json", body }, options);
+  }
+
+  /**
    * Enqueue several jobs (`POST /v1/jobs/bulk`).
    *
    * Valid jobs are enqueued in one transaction, and an invalid job does not affect the others. If the status is not 200, no job was
@@ -494,9 +505,13 @@ export class Operations extends Transport {
    *
    * Each job has its own result. A job with an expired lease or an invalid item does not affect the others. Repeating the request is
    * safe.
+   *
+   * With `next`, the same commit claims further jobs. That claim never waits, and its refusal does not affect the results. It gets
+   * jobs only if this request has completed all of its valid items, so a repeated request claims nothing. If it gets too few, send an
+   * ordinary claim.
    */
   completeJobs(body: schema.CompletionsInput, options?: RequestOptions): Promise<schema.CompletionResults> {
-    return this.send({ method: "POST", path: `/v1/jobs/complete`, retry: "safe", returns: "json", body }, options);
+    return this.send({ method: "POST", path: `/v1/jobs/complete`, retry: "safe", returns: "exact", body }, options);
   }
 
   /**
@@ -528,8 +543,11 @@ export class Operations extends Transport {
    * With `jobs:enqueue`, you can read only jobs that were enqueued with the same credentials; with `jobs:admin`, you can read all
    * jobs. Finished jobs and their results are kept for the configured retention time.
    */
-  getJob(id: string, options?: RequestOptions): Promise<schema.Job> {
-    return this.send({ method: "GET", path: `/v1/jobs/${segment(id)}`, retry: "safe", returns: "exact" }, options);
+  getJob(id: string, options?: RequestOptions & Query<"get_job">): Promise<schema.Job> {
+    return this.send(
+      { method: "GET", path: `/v1/jobs/${segment(id)}`, retry: "safe", returns: "exact", options: ["wait_seconds"] },
+      options,
+    );
   }
 
   /**
@@ -2197,8 +2215,11 @@ export class Operations extends Transport {
    *
    * A new webhook gets all changes after this request. An existing one keeps its secret and its waiting events. The caller also needs
    * the scopes of the old and the new event types: `catalog:read` for products and images, `catalog:write` for categories,
-   * `stock:read` for stock and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is safe; if the
-   * response with the secret was lost, rotate the secret.
+   * `stock:read` for stock and reservations, `jobs:read` for `job.dead`, and `ops` for incidents. Repeating the request is safe; if
+   * the response with the secret was lost, rotate the secret.
+   *
+   * `job.completed` and `job.cancelled` cover the jobs that the first caller to add them can read: its own with `jobs:enqueue`, or all
+   * with `jobs:admin`, within its queues. From then on, only callers who can read those jobs can manage the webhook.
    *
    * Product events name the slugs of drafts only if the webhook was created with `catalog:write`. Changing the URL of such a webhook
    * requires that scope too.

@@ -635,6 +635,28 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/jobs/batch": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Enqueue jobs for independent callers
+         * @description Handles up to 100 requests of `POST /v1/jobs` together, normally in one commit. Each has its own
+         *     idempotency key, trace and response, and counts toward your rate limits like that request. The
+         *     TypeScript and Python clients use this route by themselves for concurrent calls.
+         */
+        post: operations["enqueue_job_batch"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/jobs/bulk": {
         parameters: {
             query?: never;
@@ -691,6 +713,10 @@ export interface paths {
          * Complete several jobs
          * @description Each job has its own result. A job with an expired lease or an invalid item does not affect the
          *     others. Repeating the request is safe.
+         *
+         *     With `next`, the same commit claims further jobs. That claim never waits, and its refusal does
+         *     not affect the results. It gets jobs only if this request has completed all of its valid items,
+         *     so a repeated request claims nothing. If it gets too few, send an ordinary claim.
          */
         post: operations["complete_jobs"];
         delete?: never;
@@ -2921,8 +2947,12 @@ export interface paths {
          * @description A new webhook gets all changes after this request. An existing one keeps its secret and its
          *     waiting events. The caller also needs the scopes of the old and the new event types:
          *     `catalog:read` for products and images, `catalog:write` for categories, `stock:read` for stock
-         *     and reservations, `jobs:read` for jobs, and `ops` for incidents. Repeating the request is safe;
-         *     if the response with the secret was lost, rotate the secret.
+         *     and reservations, `jobs:read` for `job.dead`, and `ops` for incidents. Repeating the request is
+         *     safe; if the response with the secret was lost, rotate the secret.
+         *
+         *     `job.completed` and `job.cancelled` cover the jobs that the first caller to add them can read:
+         *     its own with `jobs:enqueue`, or all with `jobs:admin`, within its queues. From then on, only
+         *     callers who can read those jobs can manage the webhook.
          *
          *     Product events name the slugs of drafts only if the webhook was created with `catalog:write`.
          *     Changing the URL of such a webhook requires that scope too.
@@ -4105,8 +4135,13 @@ export interface components {
              * @description `lease` of the claimed job.
              */
             lease: string;
-            /** @description Result for the producer: any JSON value of at most 4 KiB. */
+            /** @description Result for the producer: any JSON value of at most 64 KiB. */
             result?: unknown;
+            /**
+             * @description Reason why the job's result cannot be reported, such as its size. The job shows it as its
+             *     `message`. Cannot be combined with `result`.
+             */
+            result_dropped?: string | null;
         };
         /** @description Completed job. */
         CompletedJob: {
@@ -4135,8 +4170,13 @@ export interface components {
              * @description `lease` of the claimed job.
              */
             lease: string;
-            /** @description Result for the producer: any JSON value of at most 4 KiB. */
+            /** @description Result for the producer: any JSON value of at most 64 KiB. */
             result?: unknown;
+            /**
+             * @description Reason why the job's result cannot be reported, such as its size. The job shows it as its
+             *     `message`. Cannot be combined with `result`.
+             */
+            result_dropped?: string | null;
         };
         /** @description Result for one job of a bulk completion. */
         CompletionResult: components["schemas"]["CompletedJob"] | {
@@ -4154,11 +4194,16 @@ export interface components {
         CompletionResults: {
             /** @description One result for each job, in the order of the request. */
             results: components["schemas"]["CompletionResult"][];
+            /** @description The jobs that `next` has claimed; missing without `next`, or if it was refused. */
+            claimed?: components["schemas"]["ClaimedJob"][];
+            /** @description Reason why `next` was refused. Its pointers are relative to `next`. */
+            claim_problem?: components["schemas"]["Problem"];
         };
         /** @description Jobs to complete. */
         CompletionsInput: {
             /** @description Jobs to complete, each with its `attempt` and `lease`. */
             jobs: components["schemas"]["Completion"][];
+            next?: components["schemas"]["NextJobs"] | null;
         };
         /** @description A variant in a bundle. */
         Component: {
@@ -4462,6 +4507,27 @@ export interface components {
              */
             first_line: number;
         };
+        /** @description Independent requests to enqueue a job. */
+        EnqueueBatch: {
+            items: components["schemas"]["EnqueueItem"][];
+        };
+        /** @description Responses to independent requests. */
+        EnqueueBatchResults: {
+            /** @description One response for each item, in the order of the request. */
+            results: components["schemas"]["ItemResponse"][];
+        };
+        /** @description A request of `POST /v1/jobs`. */
+        EnqueueItem: {
+            /** @description Its body. */
+            job: components["schemas"]["JobInput"];
+            /** @description Its `Idempotency-Key`. You can repeat the item on either route. */
+            idempotency_key: string;
+            /**
+             * @description Its `traceparent`. The job never continues the trace of the batch's sender, which may belong
+             *     to another item.
+             */
+            traceparent?: string | null;
+        };
         /** @description Result for one job of a bulk enqueue. */
         EnqueueResult: components["schemas"]["Enqueued"] | {
             /** @description Position of the job in the request, from 0. */
@@ -4493,7 +4559,7 @@ export interface components {
             since: string;
         };
         /** @enum {string} */
-        EventType: "product.created" | "product.updated" | "product.deleted" | "category.created" | "category.updated" | "category.deleted" | "market.updated" | "locale.updated" | "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short" | "quantity.changed" | "image.ready" | "image.failed" | "image.deleted" | "reservation.expired" | "order.confirmed" | "order.fulfilled" | "order.canceled" | "order.returned" | "order.updated" | "job.dead" | "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved" | "feed.gap";
+        EventType: "product.created" | "product.updated" | "product.deleted" | "category.created" | "category.updated" | "category.deleted" | "market.updated" | "locale.updated" | "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short" | "quantity.changed" | "image.ready" | "image.failed" | "image.deleted" | "reservation.expired" | "order.confirmed" | "order.fulfilled" | "order.canceled" | "order.returned" | "order.updated" | "job.dead" | "job.completed" | "job.cancelled" | "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved" | "feed.gap";
         /** @description An observation. */
         Evidence: {
             /** @description Values before and after the onset. */
@@ -5374,6 +5440,17 @@ export interface components {
          * @enum {string}
          */
         InitialTokens: "auto" | "full" | "empty";
+        /** @description The response that an item would get on its own. */
+        ItemResponse: {
+            /** Format: int32 */
+            status: number;
+            /** @description Headers, such as `location` and `retry-after`. */
+            headers: {
+                [key: string]: string;
+            };
+            /** @description An `Enqueued` or a problem. */
+            body: unknown;
+        };
         /**
          * @description Random part of a delay.
          * @enum {string}
@@ -5397,6 +5474,8 @@ export interface components {
             args: unknown;
             /** @description Result that the worker returned with the completion; otherwise `null`. */
             result: unknown;
+            /** @description Whether the job has completed, but its result could not be stored. `message` says why. */
+            result_dropped: boolean;
             /**
              * @description Credentials that enqueued the job or created its schedule, such as `key:ID`, or `role:NAME`
              *     for the SQL function; `null` for other jobs.
@@ -5410,14 +5489,23 @@ export interface components {
             policy: components["schemas"]["Policy"];
             concurrency?: components["schemas"]["Concurrency"] | null;
             /**
-             * @description Whether the job is due, but waits for a slot of its concurrency key. Its `state` is
-             *     `waiting`.
+             * @description Whether the job is due, but waits for other jobs or for a slot of its concurrency key. Its
+             *     `state` is `waiting`.
              */
             blocked: boolean;
             /**
+             * Format: date-time
+             * @description Time since which it has been blocked.
+             */
+            blocked_since?: string | null;
+            /** @description Those jobs of `after` that have not completed, dead letters first. */
+            waiting_for: string[];
+            /** @description Whether its end sends the event `job.completed` or `job.cancelled`. */
+            notify: boolean;
+            /**
              * Format: uuid
-             * @description The oldest job that has such a slot; `null` unless this job is blocked, and for a moment
-             *     before it is admitted.
+             * @description The first job that it is waiting for, or else the oldest job that has such a slot; `null`
+             *     unless this job is blocked, and for a moment before it is unblocked.
              */
             blocked_by?: string | null;
             /**
@@ -5465,7 +5553,7 @@ export interface components {
             finished_at?: string | null;
             reason?: components["schemas"]["JobReason"] | null;
             last_reason?: components["schemas"]["JobReason"] | null;
-            /** @description Error message of a dead letter or a cancelled job. */
+            /** @description Error message of a dead letter or a cancelled job, or the reason for `result_dropped`. */
             message?: string | null;
             /** @description Unsuccessful attempts, the oldest first. Only the last 50 are kept. */
             attempts: components["schemas"]["JobAttempt"][];
@@ -5541,6 +5629,17 @@ export interface components {
              */
             delay_seconds?: number | null;
             unique?: components["schemas"]["UniqueInput"] | null;
+            /**
+             * @description Jobs that must complete before this one starts. They must be stored, and you must be allowed
+             *     to read them. A dead letter keeps this job blocked until it is retried. If one is cancelled,
+             *     discarded or expires, this job is cancelled too. Cannot be combined with `unique`.
+             */
+            after?: string[] | null;
+            /**
+             * @description Whether to send the event `job.completed` or `job.cancelled` when the job ends; default
+             *     `false`.
+             */
+            notify?: boolean | null;
             concurrency?: components["schemas"]["ConcurrencyInput"] | null;
             /** @description Limits and retries. */
             policy?: components["schemas"]["PolicyInput"];
@@ -6456,6 +6555,16 @@ export interface components {
             /** @description Value of `cursor` for the next page; `null` on the last page. */
             next_cursor?: string | null;
         };
+        /** @description Request for the jobs that replace the completed ones. */
+        NextJobs: {
+            /**
+             * @description Name of the queue.
+             * @example mail
+             */
+            queue: string;
+            /** @description A body of `POST /v1/queues/{queue}/claim`. Its `wait_seconds` must be 0 or missing. */
+            claim: components["schemas"]["ClaimInput"];
+        };
         /** @description Price and availability of a variant. */
         Offer: {
             /** @description The SKU. */
@@ -6681,6 +6790,15 @@ export interface components {
         PasswordLinkInput: {
             /** @description The link's token. */
             token: string;
+        };
+        /** @description Queue from which no jobs are claimed. Jobs can still be enqueued. */
+        PausedQueue: {
+            queue: string;
+            /**
+             * @description Switch that pauses the queue: `queue.NAME`, or `read-only` for a queue whose jobs write to
+             *     the catalog.
+             */
+            switch: string;
         };
         /** @description A staff account. */
         Person: {
@@ -7482,8 +7600,8 @@ export interface components {
             parked: number;
             /**
              * Format: int64
-             * @description Number of jobs that are due but wait for a slot of their concurrency key, counted up to
-             *     10,000. They are not part of `backlog`.
+             * @description Number of jobs that are due but wait for a slot of their concurrency key or for the jobs in
+             *     their `after`, counted up to 10,000. They are not part of `backlog`.
              */
             blocked: number;
             /**
@@ -7522,8 +7640,9 @@ export interface components {
              * Format: double
              * @description Number of workers that the load requires, with the given `drain_seconds` and `slots`. It is
              *     not rounded. It is 0 if no job has arrived, waited or run for 30 seconds. Parked jobs count
-             *     as one running job. Blocked jobs count as far as their concurrency keys let them run, and a
-             *     queue with a rate needs no more workers than the rate keeps busy.
+             *     as one running job. Blocked jobs count as far as their concurrency keys let them run, and
+             *     not at all while they wait for the jobs in their `after`. A queue with a rate needs no more
+             *     workers than the rate keeps busy.
              */
             workers_wanted: number;
             /**
@@ -7533,6 +7652,11 @@ export interface components {
             items: components["schemas"]["Queue"][];
             /** @description Queues that have a rate, with or without jobs. */
             rates: components["schemas"]["RatedQueue"][];
+            /**
+             * @description Queues from which no jobs are claimed, by name. A queue that its own switch pauses is listed
+             *     with or without jobs.
+             */
+            paused: components["schemas"]["PausedQueue"][];
         };
         /** @description Rate and burst of a queue. Each claimed job takes one token. */
         QueueRate: {
@@ -8165,11 +8289,15 @@ export interface components {
              * @description Next time at which a job is enqueued.
              */
             next_run_at?: string | null;
+            /** @description What is wrong with the schedule's times, such as a step that is too large; usually `null`. */
+            warning?: string | null;
         };
         /** @description Times and job of a schedule, at most 4 KiB. */
         ScheduleDefinition: {
             /**
-             * @description Cron expression: minute, hour, day of the month, month and day of the week.
+             * @description Cron expression: minute, hour, day of the month, month and day of the week. A step must not
+             *     be larger than its field's number of values. If one of the two day fields starts with `*`, a
+             *     day has to match both, and otherwise only one of them.
              * @example 30 6 * * MON-FRI
              */
             cron: string;
@@ -8178,7 +8306,7 @@ export interface components {
              * @example Europe/Berlin
              */
             time_zone?: string;
-            /** @description Job to enqueue, as for `POST /v1/jobs` but without `run_at`. */
+            /** @description Job to enqueue, as for `POST /v1/jobs` but without `run_at` and `after`. */
             job: components["schemas"]["JobInput"];
         };
         /** @description All schedules of the caller. */
@@ -9135,6 +9263,11 @@ export interface components {
             key: string;
             /** @description States in which the job prevents duplicates; default `unfinished`. */
             scope?: components["schemas"]["UniqueScope"];
+            /**
+             * @description If this is a duplicate of your own job that has never started, that job takes the earlier
+             *     start and the more urgent priority of the two. By default, it stays as it is.
+             */
+            expedite?: boolean;
         };
         /**
          * @description States in which a job prevents duplicates.
@@ -9585,7 +9718,7 @@ export interface components {
             url?: string;
             /**
              * @description Event types, or patterns such as `product.*`. `*` omits `order.*` and `quantity.changed`,
-             *     and `feed.gap` is always sent.
+             *     and `feed.gap` is always sent. `job.completed` and `job.cancelled` must be listed by name.
              * @example [
              *       "product.*",
              *       "stock.out"
@@ -9777,6 +9910,8 @@ export interface components {
              * @description Version of the resource after the change. It increases with each change of the same key.
              */
             version: number;
+            /** @description The job's queue. `job.dead` does not have it. */
+            queue?: string;
         };
         IncidentWebhookEventData: {
             /** @description Id, SKU or name of the resource. */
@@ -9935,7 +10070,7 @@ export interface components {
         };
         JobWebhookEvent: {
             /** @enum {string} */
-            type: "job.dead";
+            type: "job.dead" | "job.completed" | "job.cancelled";
             specversion: string;
             /** @description The same for each delivery of the event, so use it to drop duplicates. */
             id: string;
@@ -9964,7 +10099,7 @@ export interface components {
         /** @description A CloudEvent that names a change. A newer server can send further types. */
         WebhookEvent: components["schemas"]["NoticeWebhookEvent"] | components["schemas"]["ProductWebhookEvent"] | components["schemas"]["CategoryWebhookEvent"] | components["schemas"]["MarketWebhookEvent"] | components["schemas"]["LocaleWebhookEvent"] | components["schemas"]["StockWebhookEvent"] | components["schemas"]["QuantityWebhookEvent"] | components["schemas"]["ImageWebhookEvent"] | components["schemas"]["ReservationWebhookEvent"] | components["schemas"]["OrderWebhookEvent"] | components["schemas"]["JobWebhookEvent"] | components["schemas"]["IncidentWebhookEvent"];
         /** @enum {string} */
-        EventPattern: "product.created" | "product.updated" | "product.deleted" | "category.created" | "category.updated" | "category.deleted" | "market.updated" | "locale.updated" | "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short" | "quantity.changed" | "image.ready" | "image.failed" | "image.deleted" | "reservation.expired" | "order.confirmed" | "order.fulfilled" | "order.canceled" | "order.returned" | "order.updated" | "job.dead" | "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved" | "feed.gap" | "product.*" | "category.*" | "market.*" | "locale.*" | "stock.*" | "quantity.*" | "image.*" | "reservation.*" | "order.*" | "job.*" | "incident.*" | "feed.*" | "*";
+        EventPattern: "product.created" | "product.updated" | "product.deleted" | "category.created" | "category.updated" | "category.deleted" | "market.updated" | "locale.updated" | "stock.available" | "stock.low" | "stock.backorder" | "stock.out" | "stock.short" | "quantity.changed" | "image.ready" | "image.failed" | "image.deleted" | "reservation.expired" | "order.confirmed" | "order.fulfilled" | "order.canceled" | "order.returned" | "order.updated" | "job.dead" | "job.completed" | "job.cancelled" | "incident.opened" | "incident.mitigation_started" | "incident.mitigation_ended" | "incident.resolved" | "feed.gap" | "product.*" | "category.*" | "market.*" | "locale.*" | "stock.*" | "quantity.*" | "image.*" | "reservation.*" | "order.*" | "job.*" | "incident.*" | "feed.*" | "*";
         ProductFeedChange: {
             /** @enum {string} */
             topic: "product";
@@ -10272,6 +10407,9 @@ export type Drill = components['schemas']['Drill'];
 export type DrillFault = components['schemas']['DrillFault'];
 export type DrillInput = components['schemas']['DrillInput'];
 export type EarlierLine = components['schemas']['EarlierLine'];
+export type EnqueueBatch = components['schemas']['EnqueueBatch'];
+export type EnqueueBatchResults = components['schemas']['EnqueueBatchResults'];
+export type EnqueueItem = components['schemas']['EnqueueItem'];
 export type EnqueueResult = components['schemas']['EnqueueResult'];
 export type EnqueueResults = components['schemas']['EnqueueResults'];
 export type Enqueued = components['schemas']['Enqueued'];
@@ -10331,6 +10469,7 @@ export type IncidentPage = components['schemas']['IncidentPage'];
 export type IncidentStatus = components['schemas']['IncidentStatus'];
 export type IncidentSummary = components['schemas']['IncidentSummary'];
 export type InitialTokens = components['schemas']['InitialTokens'];
+export type ItemResponse = components['schemas']['ItemResponse'];
 export type Jitter = components['schemas']['Jitter'];
 export type Job = components['schemas']['Job'];
 export type JobAttempt = components['schemas']['JobAttempt'];
@@ -10391,6 +10530,7 @@ export type Money = components['schemas']['Money'];
 export type Movement = components['schemas']['Movement'];
 export type MovementKind = components['schemas']['MovementKind'];
 export type MovementPage = components['schemas']['MovementPage'];
+export type NextJobs = components['schemas']['NextJobs'];
 export type Offer = components['schemas']['Offer'];
 export type OfferList = components['schemas']['OfferList'];
 export type OidcAccount = components['schemas']['OidcAccount'];
@@ -10409,6 +10549,7 @@ export type PasswordInput = components['schemas']['PasswordInput'];
 export type PasswordLink = components['schemas']['PasswordLink'];
 export type PasswordLinkAccount = components['schemas']['PasswordLinkAccount'];
 export type PasswordLinkInput = components['schemas']['PasswordLinkInput'];
+export type PausedQueue = components['schemas']['PausedQueue'];
 export type Person = components['schemas']['Person'];
 export type PersonCreation = components['schemas']['PersonCreation'];
 export type PersonDetails = components['schemas']['PersonDetails'];
@@ -14341,7 +14482,10 @@ export interface operations {
                 reason?: "error" | "permanent" | "arguments" | "panic" | "timeout" | "out_of_memory" | "crash" | "lost_lease" | "poison" | "cancelled" | "given_back" | "snoozed" | "unknown_kind";
                 /** @description Only jobs with this concurrency key */
                 concurrency_key?: string;
-                /** @description Only jobs that wait for a slot of their concurrency key, or with `false` only the others */
+                /**
+                 * @description Only jobs that wait for other jobs or for a slot of their concurrency key, or with `false`
+                 *     only the others
+                 */
                 blocked?: boolean;
                 /** @description Maximum number of jobs; default 50 */
                 limit?: number;
@@ -14542,6 +14686,129 @@ export interface operations {
                 };
             };
             /** @description Validation failed (`validation`); Idempotency key reused (`idempotency-key-reused`); Request already applied (`already-applied`) */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Rate limit exceeded (`quota-exceeded`) */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal server error (`internal`) */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Server overloaded (`overloaded`); Feature switched off (`switched-off`); Request took too long (`deadline-exceeded`); Service unavailable (`unavailable`) */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Storage full (`storage-full`) */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    enqueue_job_batch: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["EnqueueBatch"];
+            };
+        };
+        responses: {
+            /** @description The responses */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["EnqueueBatchResults"];
+                };
+            };
+            /** @description Invalid JSON (`invalid-json`); Invalid request (`bad-request`) */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid credentials (`unauthenticated`) */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Insufficient scope (`forbidden`) */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Request timeout (`request-timeout`) */
+            408: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Payload too large (`payload-too-large`) */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type (`unsupported-media-type`) */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Validation failed (`validation`) */
             422: {
                 headers: {
                     [name: string]: unknown;
@@ -15220,7 +15487,13 @@ export interface operations {
     };
     get_job: {
         parameters: {
-            query?: never;
+            query?: {
+                /**
+                 * @description Maximum time to wait until the job is completed, dead or cancelled; default 0. The response
+                 *     can have an unfinished job even before this time is over.
+                 */
+                wait_seconds?: number;
+            };
             header?: never;
             path: {
                 /** @description Id of the job */
