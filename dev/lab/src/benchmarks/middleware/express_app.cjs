@@ -1,4 +1,4 @@
-// Responds at once, behind the limiter in $LIMITER: `none`, `peer` or `ours`.
+// Responds at once, behind the limiter in $LIMITER: `none`, `peer`, `ours` or `ours-slow`, which uses `fetch`.
 
 const express = require("express");
 const Redis = require("ioredis");
@@ -10,8 +10,9 @@ const { LIMITER, PORT, URL, KEY, BURST } = process.env;
 const app = express();
 app.get("/ready", (_, response) => response.end());
 
-if (LIMITER === "ours") {
-  app.use(rateLimit(new Stanchion(URL, { apiKey: KEY }), { limit: "api", key: (request) => request.get("x-user") }));
+if (LIMITER.startsWith("ours")) {
+  const stanchion = new Stanchion(URL, { apiKey: KEY, fetch: LIMITER === "ours-slow" ? fetch : undefined });
+  app.use(rateLimit(stanchion, { limit: "api", key: (request) => request.get("x-user") }));
 } else if (LIMITER === "peer") {
   const limiter = new RateLimiterRedis({ storeClient: new Redis(URL), points: Number(BURST), duration: 1 });
   app.use(async (request, response, next) => {

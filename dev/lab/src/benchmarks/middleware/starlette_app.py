@@ -1,7 +1,8 @@
-"""Responds at once, behind the limiter in $LIMITER: `none`, `peer` or `ours`."""
+"""Responds at once, behind the limiter in $LIMITER: `none`, `peer`, `ours` or `ours-slow`, which uses httpx."""
 
 import os
 
+import httpx
 import uvicorn
 from limits import RateLimitItemPerSecond
 from limits.aio.storage import RedisStorage
@@ -41,8 +42,9 @@ async def respond(_request: Request) -> Response:
 
 
 app = Starlette(routes=[Route("/", respond), Route("/ready", respond)])
-if os.environ["LIMITER"] == "ours":
-    stanchion = AsyncStanchion(os.environ["URL"], api_key=os.environ["KEY"])
+if os.environ["LIMITER"].startswith("ours"):
+    http = httpx.AsyncClient if os.environ["LIMITER"] == "ours-slow" else None
+    stanchion = AsyncStanchion(os.environ["URL"], api_key=os.environ["KEY"], http=http)
     app.add_middleware(RateLimitMiddleware, stanchion=stanchion, limit="api", key=user_of, applies=is_limited)
 elif os.environ["LIMITER"] == "peer":
     app.add_middleware(PeerMiddleware)
