@@ -16,7 +16,7 @@ const MAX_GROUP: usize = 256;
 
 /// A write that returns its result after the commit of its group.
 pub(super) trait Write: Send {
-    /// Runs the write. Returns `false` if its savepoint must be rolled back.
+    /// Runs the write. Returns `false` if its changes must be rolled back.
     fn apply(&mut self, connection: &Connection) -> bool;
     /// Sends the result to the caller. `commit` is the result of the group commit.
     fn settle(self: Box<Self>, commit: Result<(), StoreError>);
@@ -25,7 +25,7 @@ pub(super) trait Write: Send {
 /// An entry in the queue of the writer.
 pub(super) enum Job {
     Grouped(Box<dyn Write>),
-    /// A write with a transaction of its own, which needs no savepoint.
+    /// A write with a transaction of its own.
     Alone(Box<dyn Write>),
     Session(oneshot::Sender<Result<SqliteTx, StoreError>>),
     Close(Closing),
@@ -147,8 +147,8 @@ impl Thread {
         let mut next = self.jobs.blocking_recv();
         while let Some(job) = next.take() {
             match job {
-                Job::Grouped(first) => next = self.run_group(first),
-                Job::Alone(write) => self.run_alone(write),
+                Job::Grouped(first) => next = self.run_group(first, MAX_GROUP),
+                Job::Alone(write) => next = self.run_group(write, 1),
                 Job::Session(response) => session::serve(&self.connection, response, self.idle),
                 Job::Close(closing) => self.close(closing),
             }
@@ -164,20 +164,33 @@ impl Thread {
         self.closing.push(closing);
     }
 
-    /// Runs up to [`MAX_GROUP`] waiting writes in one transaction. Returns the next entry of the
+    /// Runs up to `max_writes` waiting writes in one transaction. Returns the next entry of the
     /// queue if it is not part of the group.
-    fn run_group(&mut self, first: Box<dyn Write>) -> Option<Job> {
-        if let Err(error) = self.connection.execute_batch("BEGIN IMMEDIATE") {
+    fn run_group(&mut self, mut first: Box<dyn Write>, max_writes: usize) -> Option<Job> {
+        if let Err(error) = self.execute("BEGIN IMMEDIATE") {
             self.fail_all(first, &error);
             return None;
         }
-        let mut next = Some(Job::Grouped(first));
-        let mut applied: Vec<Box<dyn Write>> = Vec::new();
+        // A savepoint copies each page that changes, and the first write needs none.
+        if !first.apply(&self.connection) {
+            self.roll_back();
+            first.settle(Err(rolled_back()));
+            return None;
+        }
+        let mut applied = vec![first];
         // A write can fail because of an earlier one in the group. Its caller gets the error after
         // the commit, and can read the cause.
         let mut failed: Vec<Box<dyn Write>> = Vec::new();
-        while let Some(Job::Grouped(mut write)) = next {
-            if self.apply(&mut *write) {
+        let mut next = None;
+        while applied.len() + failed.len() < max_writes {
+            let mut write = match self.jobs.try_recv().ok() {
+                Some(Job::Grouped(write)) => write,
+                other => {
+                    next = other;
+                    break;
+                }
+            };
+            if self.apply_in_savepoint(&mut *write) {
                 applied.push(write);
             } else if self.connection.is_autocommit() {
                 // After a full disk or an I/O error SQLite rolls back the whole group.
@@ -188,11 +201,6 @@ impl Thread {
             } else {
                 failed.push(write);
             }
-            next = if applied.len() + failed.len() < MAX_GROUP {
-                self.jobs.try_recv().ok()
-            } else {
-                None
-            };
         }
         self.commit(applied);
         // The error of the write itself has priority.
@@ -200,15 +208,8 @@ impl Thread {
         next
     }
 
-    fn run_alone(&mut self, mut write: Box<dyn Write>) {
-        if let Err(error) = self.connection.execute_batch("BEGIN IMMEDIATE") {
-            return self.fail_all(write, &error);
-        }
-        if write.apply(&self.connection) {
-            return self.commit(vec![write]);
-        }
-        self.roll_back();
-        write.settle(Err(rolled_back()));
+    fn execute(&self, sql: &str) -> rusqlite::Result<usize> {
+        self.connection.prepare_cached(sql)?.execute([])
     }
 
     /// Fails all queued writes: they have already waited for the lock.
@@ -224,25 +225,23 @@ impl Thread {
         }
     }
 
-    fn apply(&self, write: &mut dyn Write) -> bool {
-        let connection = &self.connection;
-        if connection.execute_batch("SAVEPOINT write").is_err() {
+    fn apply_in_savepoint(&self, write: &mut dyn Write) -> bool {
+        if self.execute("SAVEPOINT write").is_err() {
             return false;
         }
-        let done = write.apply(connection);
-        let end = if done {
-            "RELEASE write"
-        } else {
-            "ROLLBACK TO write; RELEASE write"
-        };
-        done & connection.execute_batch(end).is_ok()
+        if write.apply(&self.connection) {
+            return self.execute("RELEASE write").is_ok();
+        }
+        let undo = "ROLLBACK TO write; RELEASE write";
+        let _group_is_rolled_back = self.connection.execute_batch(undo);
+        false
     }
 
     fn commit(&self, applied: Vec<Box<dyn Write>>) {
         histogram!("stanchion_db_group_commit_writes")
             .record(f64::from(u32::try_from(applied.len()).unwrap_or(u32::MAX)));
-        match self.connection.execute_batch("COMMIT") {
-            Ok(()) => {
+        match self.execute("COMMIT") {
+            Ok(_) => {
                 observe::committed();
                 settle_all_ok(applied);
             }
