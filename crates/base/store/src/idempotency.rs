@@ -15,8 +15,7 @@ use crate::{StoreError, Tx, TxKind};
 const CLAIM_SQLITE: &str = include_str!("idempotency/claim_sqlite.sql");
 const CLAIM_POSTGRES: &str = include_str!("idempotency/claim_postgres.sql");
 const CLAIM_SHARED_POSTGRES: &str = include_str!("idempotency/claim_shared_postgres.sql");
-const STORE_SQLITE: &str = include_str!("idempotency/store_sqlite.sql");
-const STORE_POSTGRES: &str = include_str!("idempotency/store_postgres.sql");
+const STORE_SQLITE: &str = "INSERT INTO stanchion_store_idempotency (caller, route, key, fingerprint, status, headers, body, expires_at_us) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)";
 const SELECT_SQLITE: &str = "SELECT fingerprint, status, headers, body FROM stanchion_store_idempotency WHERE caller = ?1 AND route = ?2 AND key = ?3";
 const SELECT_POSTGRES: &str = "SELECT fingerprint, status::bigint, headers, body FROM stanchion_store.idempotency WHERE caller = $1 AND route = $2 AND key = $3";
 const RESPONSE_SQLITE: &str = "UPDATE stanchion_store_idempotency SET status = ?4, headers = ?5, body = ?6 WHERE caller = ?1 AND route = ?2 AND key = ?3";
@@ -83,7 +82,9 @@ impl IdempotencyKey {
     pub fn shared(&self) -> Self {
         let hash = u128::from_be_bytes(std::array::from_fn(|index| self.fingerprint[index]));
         Self {
-            caller: format!("request:{hash:032x}"),
+            // Clients' keys rise with time. If they come first, new rows share their index pages.
+            caller: format!("request:{}", self.key),
+            key: format!("{hash:032x}"),
             ..self.clone()
         }
     }
@@ -282,9 +283,10 @@ impl IdempotencyKey {
 /// for the duration `keep`. This suits a batch whose keys are nearly always new.
 ///
 /// # Errors
-/// [`StoreError::Duplicate`] if a key has been used before, or another error of the database. The
-/// transaction must then be rolled back. On PostgreSQL the statement is deferred, so the error
-/// comes from the transaction's next statement or its commit.
+/// [`StoreError::Duplicate`] if a key is stored already, even an expired one, [`StoreError::Busy`]
+/// if another transaction holds it for 100 ms, or another error of the database. The transaction
+/// must then be rolled back. On PostgreSQL the statement is deferred, so the error comes from the
+/// transaction's next statement or its commit.
 pub async fn store_responses(
     tx: &mut Tx,
     responses: Vec<(IdempotencyKey, StoredResponse)>,
@@ -311,12 +313,45 @@ pub fn store_responses_postgres(
     responses: &[(IdempotencyKey, StoredResponse)],
     keep: Duration,
 ) -> PgQuery {
+    bind_responses(query(store_sql(0)), responses, keep).named("idempotency_store")
+}
+
+/// Adds [`store_responses`] to a write without a `WITH` clause. As one statement, the two need no
+/// transaction, which saves a round trip.
+pub fn with_responses_postgres(
+    write: PgQuery,
+    responses: &[(IdempotencyKey, StoredResponse)],
+    keep: Duration,
+) -> PgQuery {
+    bind_responses(write.combine(store_sql), responses, keep)
+}
+
+/// Returns the statement that stores responses, with its parameters after `offset` others.
+fn store_sql(offset: usize) -> String {
+    format!(
+        include_str!("idempotency/store_postgres.sql"),
+        callers = offset + 1,
+        routes = offset + 2,
+        keys = offset + 3,
+        fingerprints = offset + 4,
+        statuses = offset + 5,
+        headers = offset + 6,
+        bodies = offset + 7,
+        keep_us = offset + 8,
+    )
+}
+
+fn bind_responses(
+    statement: PgQuery,
+    responses: &[(IdempotencyKey, StoredResponse)],
+    keep: Duration,
+) -> PgQuery {
     fn column<'a, T, V>(rows: &[&'a T], value: impl Fn(&'a T) -> V) -> Vec<V> {
         rows.iter().map(|row| value(row)).collect()
     }
     let (keys, values): (Vec<_>, Vec<_>) =
         responses.iter().map(|(key, value)| (key, value)).unzip();
-    query(STORE_POSTGRES)
+    statement
         .bind(column(&keys, |key| key.caller.as_str()))
         .bind(column(&keys, |key| key.route.as_str()))
         .bind(column(&keys, |key| key.key.as_str()))
@@ -325,8 +360,6 @@ pub fn store_responses_postgres(
         .bind(column(&values, |response| response.headers.as_str()))
         .bind(column(&values, |response| response.body.as_slice()))
         .bind(micros(keep))
-        .expect_rows(responses.len(), known)
-        .named("idempotency_store")
 }
 
 /// Like [`store_responses`], within a write to SQLite.
@@ -341,7 +374,7 @@ pub fn store_responses_sqlite(
 ) -> Result<(), StoreError> {
     let mut store = connection.prepare_cached(STORE_SQLITE)?;
     for (key, response) in responses {
-        let stored = store.execute((
+        store.execute((
             &key.caller,
             &key.route,
             &key.key,
@@ -350,17 +383,9 @@ pub fn store_responses_sqlite(
             &response.headers,
             &response.body,
             now.as_micros().saturating_add(micros(keep)),
-            now.as_micros(),
         ))?;
-        if stored == 0 {
-            return Err(known());
-        }
     }
     Ok(())
-}
-
-fn known() -> StoreError {
-    StoreError::Duplicate("an idempotency key is known".to_owned())
 }
 
 fn micros(duration: Duration) -> i64 {

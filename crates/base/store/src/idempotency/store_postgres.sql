@@ -1,10 +1,9 @@
--- Stores new keys with their responses. An expired key is replaced. The order prevents deadlocks
--- between two batches.
-INSERT INTO stanchion_store.idempotency AS i (caller, route, key, fingerprint, status, headers, body, expires_at)
-SELECT *, now() + $8 * interval '1 microsecond'
-FROM unnest($1::text[], $2::text[], $3::text[], $4::bytea[], $5::integer[], $6::text[], $7::bytea[])
+-- Stores new keys with their responses. The order prevents deadlocks between two batches.
+INSERT INTO stanchion_store.idempotency (caller, route, key, fingerprint, status, headers, body, expires_at)
+SELECT *, now() + ${keep_us} * interval '1 microsecond'
+FROM unnest(
+    ${callers}::text[], ${routes}::text[], ${keys}::text[], ${fingerprints}::bytea[],
+    ${statuses}::integer[], ${headers}::text[], ${bodies}::bytea[]
+)
+WHERE (SELECT set_config('lock_timeout', '100ms', true)) IS NOT NULL
 ORDER BY 1, 2, 3
-ON CONFLICT (caller, route, key) DO UPDATE
-SET (fingerprint, status, headers, body, expires_at)
-    = (excluded.fingerprint, excluded.status, excluded.headers, excluded.body, excluded.expires_at)
-WHERE i.expires_at <= now()

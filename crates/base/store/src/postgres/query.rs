@@ -47,6 +47,15 @@ pub fn script(sql: impl Into<Cow<'static, str>>) -> PgQuery {
 }
 
 impl PgQuery {
+    /// Makes this write a `WITH` clause of another one. `main` gets the number of values that are
+    /// bound so far, and returns the SQL of that other write.
+    pub(crate) fn combine(mut self, main: fn(usize) -> String) -> Self {
+        let signature = &mut self.request.signature;
+        let main = main(signature.types.len());
+        signature.sql = format!("WITH combined AS (\n{}\n)\n{main}", signature.sql).into();
+        self
+    }
+
     /// Converts each row.
     pub fn map<T>(self, convert: fn(PgRow) -> Result<T, StoreError>) -> PgQuery<T> {
         PgQuery {

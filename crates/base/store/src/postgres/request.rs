@@ -49,7 +49,7 @@ pub(super) struct SizeLimit {
 /// The identity of a prepared statement.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Signature {
-    sql: Cow<'static, str>,
+    pub(super) sql: Cow<'static, str>,
     pub(super) types: Vec<Type>,
     /// The number of the parameter with the expected number of changed rows.
     pub(super) expected_rows: Option<usize>,

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
-use stanchion_store::Store;
-use stanchion_store::idempotency::{Claim, IdempotencyKey, StoredResponse};
+use stanchion_store::idempotency::{Claim, IdempotencyKey, StoredResponse, store_responses};
+use stanchion_store::{Store, StoreError};
 use stanchion_testkit::{eventually, on_both_databases};
 
 use crate::databases::Subject;
@@ -12,6 +12,7 @@ on_both_databases! {
     keys_are_scoped_to_caller_and_route
     a_rollback_releases_the_key
     an_expired_key_can_be_used_again
+    a_batch_of_responses_is_stored_only_if_all_keys_are_new
     one_server_begins_a_periodic_task_in_each_interval
 }
 
@@ -95,6 +96,21 @@ async fn an_expired_key_can_be_used_again(Subject { store, .. }: Subject) {
         || async { store.prune_idempotency_keys().await.unwrap() > 0 },
     )
     .await;
+}
+
+async fn a_batch_of_responses_is_stored_only_if_all_keys_are_new(Subject { store, .. }: Subject) {
+    let store_all = async |callers: [&str; 2]| {
+        let mut tx = store.begin().await?;
+        let responses = callers.map(|caller| (key(caller, 1), respond()));
+        store_responses(&mut tx, responses.to_vec(), HOUR).await?;
+        tx.commit().await
+    };
+    store_all(["a", "b"]).await.unwrap();
+    let repeated = store_all(["c", "b"]).await;
+    assert!(matches!(repeated, Err(StoreError::Duplicate(_))));
+    let answered = Claim::Answered(respond());
+    assert_eq!(request(&store, &key("a", 1), HOUR).await, answered);
+    assert_eq!(request(&store, &key("c", 1), HOUR).await, Claim::Fresh);
 }
 
 async fn one_server_begins_a_periodic_task_in_each_interval(Subject { store, guard }: Subject) {

@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use stanchion_kernel::Timestamp;
-use stanchion_store::idempotency::store_responses_postgres;
+use stanchion_store::idempotency::{store_responses_postgres, with_responses_postgres};
 use stanchion_store::postgres::{Connection, InTransaction as _, Pipeline, query, query_scalar};
 use stanchion_store::{Listener, Postgres, Store, StoreError, Transaction, Tx};
 
@@ -172,11 +172,7 @@ impl JobStore for PostgresJobs {
     async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
         let hint = hint_later(&self.store, &jobs);
         let enqueue = || async {
-            if jobs
-                .iter()
-                .all(|job| job.concurrency.is_none() && job.after.is_empty())
-                && let Some((insert, enqueued)) = enqueue::without_unique_keys(&jobs)
-            {
+            if let Some((insert, enqueued)) = enqueue::as_one_statement(&jobs) {
                 let connection = self.postgres.acquire_for_writes().await?;
                 committed(insert.execute(connection).await)?;
                 return Ok(enqueued);
@@ -212,6 +208,12 @@ impl JobStore for PostgresJobs {
     ) -> Result<Vec<Enqueued>, StoreError> {
         let hint = hint_later(&self.store, &jobs);
         let enqueue = async {
+            if let Some((insert, enqueued)) = enqueue::as_one_statement(&jobs) {
+                let insert = with_responses_postgres(insert, &responses(&enqueued), keep);
+                let connection = self.postgres.acquire_for_writes().await?;
+                committed(insert.execute(connection).await)?;
+                return Ok(enqueued);
+            }
             let mut tx = self.postgres.begin().await?;
             tx.defer(Tx::short_lock_timeout().into()).await?;
             let enqueued = enqueue::enqueue_and_admit(&mut tx, &jobs, Wait::Usual).await?;

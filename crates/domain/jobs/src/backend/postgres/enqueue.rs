@@ -33,9 +33,19 @@ pub(super) enum Wait {
     Brief,
 }
 
-/// Returns the statement that enqueues these jobs, and their results; `None` if a job has a unique
+/// Returns the statement that enqueues these jobs, and their results; `None` if they need a
+/// transaction.
+pub(super) fn as_one_statement(jobs: &[NewJob]) -> Option<(PgQuery, Vec<Enqueued>)> {
+    let is_blocked = |job: &NewJob| job.concurrency.is_some() || !job.after.is_empty();
+    if jobs.iter().any(is_blocked) {
+        return None;
+    }
+    without_unique_keys(jobs)
+}
+
+/// Returns the statement that inserts these jobs, and their results; `None` if a job has a unique
 /// key and so may be a duplicate.
-pub(super) fn without_unique_keys(jobs: &[NewJob]) -> Option<(PgQuery, Vec<Enqueued>)> {
+fn without_unique_keys(jobs: &[NewJob]) -> Option<(PgQuery, Vec<Enqueued>)> {
     if jobs.iter().any(|job| job.unique.is_some()) {
         return None;
     }
