@@ -24,15 +24,19 @@ const bytes = Number(values.bytes);
 const KIND = "nothing";
 const QUEUE = `lab-${randomBytes(6).toString("hex")}`;
 /** Random, so that no store can compress it. */
-const ARGS = { text: randomBytes(bytes).toString("base64").slice(0, bytes) };
-const WARM_UP_SECONDS = seconds / 2;
+const TEXT = randomBytes(bytes).toString("base64").slice(0, bytes);
+/** Node.js optimizes a function only after thousands of calls. */
+const WARM_UP_SECONDS = 2 * seconds;
 /** Bounds the time that it takes to fill the queue. */
 const MAX_JOBS = Math.ceil(seconds * Math.min(15_000, 30e6 / bytes));
-const WARM_UP_JOBS = Math.ceil(MAX_JOBS / 8);
+const WARM_UP_JOBS = Math.ceil(MAX_JOBS / 3);
 /** Keeps a bulk request below the server's limits. */
 const BULK_JOBS = Math.min(1000, Math.ceil(500_000 / bytes));
 /** Time in which a worker reports its job and begins to wait for the next. */
 const IDLE_MS = 25;
+
+let number = 0;
+const nextArguments = () => ({ number: number++, text: TEXT });
 
 // `work` starts a worker and returns a function that stops it, which resolves to the time of the last acknowledged completion.
 const SYSTEMS = {
@@ -40,7 +44,7 @@ const SYSTEMS = {
     const { Stanchion } = require("stanchion-client");
     const { Worker } = require("stanchion-client/worker");
     const stanchion = new Stanchion(url, { apiKey: process.env.STANCHION_KEY });
-    const job = () => ({ kind: KIND, queue: QUEUE, args: ARGS });
+    const job = () => ({ kind: KIND, queue: QUEUE, args: nextArguments() });
     return {
       enqueue: () => stanchion.enqueueJob(job()),
       async enqueueMany(length) {
@@ -66,8 +70,8 @@ const SYSTEMS = {
     const connection = { host: hostname, port: Number(port) };
     const queue = new Queue(QUEUE, { connection });
     return {
-      enqueue: () => queue.add(KIND, ARGS),
-      enqueueMany: (length) => queue.addBulk(Array.from({ length }, () => ({ name: KIND, data: ARGS }))),
+      enqueue: () => queue.add(KIND, nextArguments()),
+      enqueueMany: (length) => queue.addBulk(Array.from({ length }, () => ({ name: KIND, data: nextArguments() }))),
       work(handler) {
         const worker = new Worker(QUEUE, handler, { connection, concurrency });
         let acknowledged;
@@ -84,7 +88,7 @@ const SYSTEMS = {
     const { makeWorkerUtils } = require("graphile-worker");
     const utils = await makeWorkerUtils({ connectionString: url });
     await utils.migrate();
-    return { enqueue: () => utils.addJob(KIND, ARGS) };
+    return { enqueue: () => utils.addJob(KIND, nextArguments()) };
   },
 };
 

@@ -5,6 +5,7 @@ Stanchion needs an API key with the scopes jobs:enqueue and jobs:work in $STANCH
 
 import argparse
 import faulthandler
+import itertools
 import math
 import os
 import secrets
@@ -30,6 +31,7 @@ MAX_JOBS_PER_SECOND = 6000
 BULK_BYTES = 500_000
 # Dramatiq has no bulk enqueue, so threads fill its queue and share Redis's writes to the disk.
 FILL_THREADS = 16
+NUMBERS = itertools.count()
 
 
 class Tally:
@@ -64,15 +66,18 @@ class System(Protocol):
 class StanchionSystem:
     def __init__(self, url: str, text: str) -> None:
         self._stanchion = Stanchion(url, api_key=os.environ["STANCHION_KEY"])
-        self._job: JobInput = {"kind": KIND, "queue": QUEUE, "args": {"text": text}}
+        self._text = text
         self._bulk_jobs = min(1000, math.ceil(BULK_BYTES / len(text)))
 
+    def _job(self) -> JobInput:
+        return {"kind": KIND, "queue": QUEUE, "args": {"number": next(NUMBERS), "text": self._text}}
+
     def enqueue(self) -> None:
-        self._stanchion.enqueue_job(self._job)
+        self._stanchion.enqueue_job(self._job())
 
     def fill(self, jobs: int) -> None:
         for left in range(jobs, 0, -self._bulk_jobs):
-            response = self._stanchion.enqueue_jobs({"jobs": [self._job] * min(left, self._bulk_jobs)})
+            response = self._stanchion.enqueue_jobs({"jobs": [self._job() for _ in range(min(left, self._bulk_jobs))]})
             for result in response["results"]:
                 if "problem" in result:
                     raise RuntimeError(f"cannot fill the queue: {result}")
@@ -99,10 +104,10 @@ class DramatiqSystem:
     def __init__(self, url: str, text: str) -> None:
         self._url = url
         self._text = text
-        self._actor = dramatiq.actor(lambda text: None, actor_name=KIND, queue_name=QUEUE, broker=RedisBroker(url=url))
+        self._actor = dramatiq.actor(lambda number, text: None, actor_name=KIND, queue_name=QUEUE, broker=RedisBroker(url=url))
 
     def enqueue(self) -> None:
-        self._actor.send(text=self._text)
+        self._actor.send(number=next(NUMBERS), text=self._text)
 
     def fill(self, jobs: int) -> None:
         with ThreadPoolExecutor(FILL_THREADS) as executor:
@@ -113,7 +118,7 @@ class DramatiqSystem:
         broker = RedisBroker(url=self._url)
         acknowledgment = LastAcknowledgment()
         broker.add_middleware(acknowledgment)
-        dramatiq.actor(lambda text: tally.add(), actor_name=KIND, queue_name=QUEUE, broker=broker)
+        dramatiq.actor(lambda number, text: tally.add(), actor_name=KIND, queue_name=QUEUE, broker=broker)
         worker = dramatiq.Worker(broker, worker_threads=threads)
         worker.start()
         tally.is_done.wait()
