@@ -77,7 +77,7 @@ pub trait JobStore: Send + Sync + fmt::Debug {
     async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError>;
 
     /// Enqueues jobs as [`JobStore::enqueue`] does, and in the same commit stores responses under
-    /// new idempotency keys, for the duration `keep`. It waits only briefly for a lock.
+    /// new idempotency keys, for the duration `keep`. It waits only briefly for a locked key.
     ///
     /// # Errors
     /// [`StoreError::Duplicate`] if an idempotency key is not new, and [`StoreError::Busy`] if

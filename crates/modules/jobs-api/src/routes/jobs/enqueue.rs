@@ -5,6 +5,7 @@ use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use serde::Serialize;
+use stanchion_jobs::backend::is_rejection;
 use stanchion_jobs::{Enqueued, JobId, MAX_PAGE, NewJob, Traceparent};
 use stanchion_store::idempotency::{self as keys, StoredResponse};
 use stanchion_store::{Backend, StoreError, Tx};
@@ -88,12 +89,11 @@ pub(super) async fn enqueue_once(
     // A retry gets its first response even if the jobs of `after` are gone by now.
     let checked = api.check_after(caller, &mut job).await;
     // With a unique key, both attempts could wait for the same transaction.
-    if checked.is_ok() && job.unique.is_none() {
-        match enqueue_unless_retried(api, vec![key.clone()], vec![job.clone()]).await {
-            Ok(enqueued) => return respond(&enqueued),
-            Err(StoreError::Duplicate(_) | StoreError::Busy(_)) => {}
-            Err(error) => return Err(error.into()),
-        }
+    if checked.is_ok()
+        && job.unique.is_none()
+        && let Some(enqueued) = try_enqueue_new(api, vec![key.clone()], vec![job.clone()]).await?
+    {
+        return respond(&enqueued);
     }
     let needs_sweep = job.concurrency.is_some();
     let response = idempotency::once_for_all_callers(&api.host, Some(key), async |tx| {
@@ -108,12 +108,13 @@ pub(super) async fn enqueue_once(
 }
 
 /// Enqueues jobs and stores a response under each one's idempotency key, in one commit. Retries are
-/// rare, so it does not look for them, but fails if a key is not new.
-pub(super) async fn enqueue_unless_retried(
+/// rare, so it does not look for them. It returns `None` and stores nothing if a key is not new, or
+/// if one of the jobs may be the cause of an error.
+pub(super) async fn try_enqueue_new(
     api: &JobsApi,
     keys: Vec<keys::IdempotencyKey>,
     jobs: Vec<NewJob>,
-) -> Result<Vec<Enqueued>, StoreError> {
+) -> Result<Option<Vec<Enqueued>>, StoreError> {
     let responses = |enqueued: &[Enqueued]| {
         let both = |(key, enqueued): (keys::IdempotencyKey, &Enqueued)| {
             let shared = (key.shared(), StoredResponse::empty());
@@ -123,9 +124,21 @@ pub(super) async fn enqueue_unless_retried(
     };
     let keep = Duration::from_secs(api.host.http.idempotency_retention_seconds);
     let job_store = api.jobs.job_store();
-    job_store
-        .enqueue_with_keys(jobs, Box::new(responses), keep)
-        .await
+    let store = &api.host.store;
+    let config = store.config();
+    let deadline = store.clock().monotonic() + config.lock_timeout.min(config.acquire_timeout);
+    let enqueued = job_store.enqueue_with_keys(jobs, Box::new(responses), keep);
+    match enqueued.await {
+        Ok(enqueued) => Ok(Some(enqueued)),
+        // The whole table or database is locked, so another attempt would only wait as long again.
+        Err(error @ (StoreError::Busy(_) | StoreError::StatementTimeout))
+            if store.clock().monotonic() >= deadline =>
+        {
+            Err(error)
+        }
+        Err(error) if is_rejection(&error) => Ok(None),
+        Err(error) => Err(error),
+    }
 }
 
 /// Admits jobs that were enqueued in the transaction of an idempotency key, so that they need not

@@ -8,7 +8,6 @@ use futures_util::{StreamExt as _, stream};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use serde_json::value::RawValue;
-use stanchion_jobs::backend::is_rejection;
 use stanchion_jobs::{NewJob, Traceparent};
 use stanchion_store::idempotency::{IdempotencyKey, StoredResponse};
 use stanchion_web::auth::Caller;
@@ -19,7 +18,7 @@ use stanchion_web::trace_context::TraceText;
 use stanchion_web::{ItemLimits, idempotency};
 use utoipa::ToSchema;
 
-use super::enqueue::{ROUTE, enqueue_once, enqueue_unless_retried, new_job, response_to, trace_of};
+use super::enqueue::{ROUTE, enqueue_once, new_job, response_to, trace_of, try_enqueue_new};
 use super::raw;
 use crate::JobsApi;
 use crate::job_input::JobInput;
@@ -161,12 +160,8 @@ async fn enqueue_all(
     for job in &mut jobs {
         are_valid = are_valid && api.check_after(caller, job).await.is_ok();
     }
-    if are_valid {
-        match enqueue_unless_retried(api, keys, jobs).await {
-            Ok(enqueued) => return Ok(enqueued.into_iter().map(response_to).map(Ok).collect()),
-            Err(error) if !is_rejection(&error) => return Err(error.into()),
-            Err(_) => {}
-        }
+    if are_valid && let Some(enqueued) = try_enqueue_new(api, keys, jobs).await? {
+        return Ok(enqueued.into_iter().map(response_to).map(Ok).collect());
     }
     let alone = |(key, job)| async move {
         idempotency::to_stored(enqueue_once(api, caller, key, job).await?).await
