@@ -104,7 +104,9 @@ def test_a_request_without_a_response_does_not_hold_up_other_calls(run, jobs, fa
 def test_a_wait_outlasts_failures_and_has_a_deadline(run, jobs, faults, direct):
     first = direct.enqueue_job(jobs[0])["id"]
     second = direct.enqueue_job({**jobs[1], "after": [first]})["id"]
-    (pending,) = run(BASE, "wait_for_job", [(second, {"seconds": 0.2})])
+    watched = faults("wait_seconds")
+    (pending,) = run(watched.url, "wait_for_job", [(second, {"seconds": 0.2})])
+    assert {request["path"].partition("?")[2] for request in watched.seen()} == {"wait_seconds=0"}
     assert isinstance(pending, api.JobPendingError) and pending.job["waiting_for"] == [first]
     (missing,) = run(BASE, "wait_for_job", [(str(uuid.uuid4()), {"seconds": 600})])
     assert isinstance(missing, api.NotFoundError)

@@ -14,7 +14,7 @@ const trace = (number: number) => `00-${(number + 1).toString(16).padStart(32, "
 /** Creates a client whose requests get these faults; see ../proxy.mjs. */
 async function faulty(match: string, ...faults: unknown[]) {
   const { url } = await (await fetch(`${PROXY}/plans`, { method: "POST", body: JSON.stringify({ match, faults }) })).json();
-  const seen = async (): Promise<{ body: string }[]> => (await fetch(url)).json();
+  const seen = async (): Promise<{ path: string; body: string }[]> => (await fetch(url)).json();
   return { client: new Stanchion(url, { apiKey }), seen };
 }
 
@@ -80,7 +80,9 @@ test("a wait outlasts failures and has a deadline", async () => {
   const jobs = newJobs(2);
   const first = await direct.enqueueJob(jobs[0]);
   const second = await direct.enqueueJob({ ...jobs[1], after: [first.id] });
-  const pending = await direct.waitForJob(second.id, { seconds: 0.2 }).catch((error) => error);
+  const watched = await faulty("wait_seconds");
+  const pending = await watched.client.waitForJob(second.id, { seconds: 0.2 }).catch((error) => error);
+  for (const { path } of await watched.seen()) assert.match(path, /wait_seconds=0$/);
   assert.ok(pending instanceof api.JobPendingError);
   assert.deepEqual(pending.job.waiting_for, [first.id]);
   await assert.rejects(direct.waitForJob(randomUUID(), { seconds: 600 }), api.NotFoundError);

@@ -26,6 +26,8 @@ const BULK_OPTIONS = ["maxRetries", "signal", "timeoutMs"];
 const MAX_WAIT_SECONDS = 20;
 /** Time for the response to a request that has waited. */
 const RESPONSE_MS = 2000;
+/** The server waits for whole seconds. A request may end this much after the deadline, and a remaining fraction is spent polling. */
+const OVERRUN_MS = 50;
 
 /** Computes a patch from the current state. It can run several times, so it should have no side effects. */
 type Change<Resource, Patch> = (current: Resource) => Patch | Promise<Patch>;
@@ -61,7 +63,7 @@ export class Stanchion extends Operations {
     const deadline = performance.now() + seconds * 1000;
     for (let failures = 0; ;) {
       const began = performance.now();
-      const wait_seconds = Math.min(Math.max(Math.ceil((deadline - began) / 1000), 0), MAX_WAIT_SECONDS);
+      const wait_seconds = Math.min(Math.floor((Math.max(deadline - began, 0) + OVERRUN_MS) / 1000), MAX_WAIT_SECONDS);
       // A server that is shutting down does not wait.
       let pauseEnds = began + 100;
       try {

@@ -13,6 +13,8 @@ from .types import Job
 MAX_WAIT_SECONDS = 20
 # Time for the response to a request that has waited.
 RESPONSE_SECONDS = 2
+# The server waits for whole seconds. A request may end this much after the deadline, and a remaining fraction is spent polling.
+OVERRUN_SECONDS = 0.05
 
 
 class Wait:
@@ -29,7 +31,7 @@ class Wait:
         now = time.monotonic()
         # A server that is shutting down does not wait.
         self._pause_ends = now + 0.1
-        seconds = math.ceil(min(max(self._deadline - now, 0), MAX_WAIT_SECONDS))
+        seconds = math.floor(min(max(self._deadline - now, 0) + OVERRUN_SECONDS, MAX_WAIT_SECONDS))
         return {"wait_seconds": seconds, "max_retries": 0, "timeout": seconds + RESPONSE_SECONDS, "headers": self._headers}
 
     def has_ended(self, job: Job) -> bool:
