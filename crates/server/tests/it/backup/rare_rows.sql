@@ -10,7 +10,7 @@ INSERT INTO stanchion_jobs_suspects (input, crashes, last_at_us) VALUES (randomb
 INSERT INTO stanchion_web_people (id, name, email, role, password_hash, created_at_us)
 VALUES (randomblob(16), 'Zoë', 'zoe@shop.example', 'owner', 'hash', unixepoch() * 1000000);
 INSERT INTO stanchion_jobs_admission_requests (queue, key, due_at_us) VALUES ('erp', 'Nº 7', 4102444800000000);
-INSERT INTO stanchion_jobs_dependencies (awaited, job, due_at_us) VALUES (randomblob(16), randomblob(16), 4102444800000000);
+INSERT INTO stanchion_jobs_dependencies (awaited, job, due_at_us) VALUES (randomblob(16), randomblob(16), NULL);
 INSERT INTO stanchion_jobs_rates (queue, tokens, period_us, burst, interval_us, full_at_us) VALUES ('erp', 2, 1000000, 3, 500000, 1);
 INSERT INTO stanchion_jobs_uniques (key, job) VALUES (randomblob(32), randomblob(16));
 INSERT INTO stanchion_store_idempotency (caller, route, key, fingerprint, status, headers, body, expires_at_us)
