@@ -2,7 +2,7 @@
 # Builds one package, installs it into an empty directory, and tests that installation against the new server at $BASE, with the API key
 # $KEY. `cargo xtask test --all -p stanchion -- tools::clients` provides the server and the tools.
 #
-#   run.sh typescript|python|python_client|python_worker
+#   run.sh typescript|python_types|python_samples|python_client|python_worker
 #   run.sh web|workers [ARGUMENTS OF PYTEST]
 #
 # The last two test both packages inside the applications in `apps`. `web` also needs the server's program at $STANCHION_BINARY, and
@@ -62,13 +62,18 @@ install_python() {
     cp "$tests"/python/{worker,job_kinds,event_types}.py .
 }
 
-test_python() {
+test_python_types() {
     install_python
     # Without the libraries of the tests.
     python -S -c 'import stanchion.asgi, stanchion.webhooks, stanchion.worker'
     python "$tests/samples.py" extract python
     mypy --strict --package stanchion --module event_types
     mypy --strict --allow-untyped-defs --allow-untyped-calls --allow-incomplete-defs worker.py job_kinds.py sample_*.py
+}
+
+test_python_samples() {
+    install_python
+    python "$tests/samples.py" extract python
     python "$tests/samples.py" run python
 }
 

@@ -679,8 +679,8 @@ def test_a_smaller_batch_waits_for_the_request_before_it(direct):
             await asyncio.wait_for(is_held.wait(), 120)
             for _ in range(4):
                 checks.append(check())
-                # The call joins its group in one turn of the event loop, and a request takes it in the next.
-                for _turn in range(2):
+                # The call joins its group in one turn of the event loop, and a request takes it once no further call arrives.
+                for _turn in range(8):
                     await asyncio.sleep(0)
             may_go.set()
             await asyncio.gather(*checks)

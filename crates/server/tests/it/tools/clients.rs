@@ -39,8 +39,14 @@ async fn the_typescript_package_passes_its_scenarios() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs Node.js and Python"]
+async fn the_python_type_check_passes_its_scenarios() {
+    assert_passes_its_scenarios("python_types", &[]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Node.js and Python"]
 async fn the_python_package_passes_its_scenarios() {
-    assert_passes_its_scenarios("python", &[]).await;
+    assert_passes_its_scenarios("python_samples", &[]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
