@@ -155,7 +155,7 @@ async fn all_other_routes_require_a_valid_key_with_the_scope() {
             [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&response.status());
         assert!(!refused, "{name} rejects a key with the scope");
     }
-    assert_eq!(checked, 160, "check the access of the new route");
+    assert_eq!(checked, 161, "check the access of the new route");
 }
 
 #[tokio::test]

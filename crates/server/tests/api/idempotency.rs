@@ -9,12 +9,13 @@ use stanchion_web::auth::Scope;
 use crate::world::{World, product};
 
 /// Writes that even a late repeat cannot harm.
-const REPEATABLE: [&str; 9] = [
+const REPEATABLE: [&str; 10] = [
     "cancel_action",
     "cancel_job",
     "complete_job",
     "complete_jobs",
     "discard_job",
+    "enqueue_job_batch",
     "extend_job_lease",
     "preview_action",
     "return_tokens",
