@@ -36,8 +36,15 @@ fn bodies(document: &Value, schema: &Value) -> Vec<(Value, bool)> {
     all
 }
 
-/// Adds the required fields to a product with a `stock`, which is read only if the rest is valid.
-pub(crate) fn completed(mut body: Value) -> Value {
+/// Adds the required fields around a part that is read only if the rest is valid: a product's
+/// `stock`, or the `job` of a batch's item.
+pub(crate) fn completed(path: &str, mut body: Value) -> Value {
+    if path == "/v1/jobs/batch" && body.pointer("/items/0/job").is_some() {
+        body["items"][0]["idempotency_key"] = json!("1");
+    }
+    if !path.starts_with("/v1/products") {
+        return body;
+    }
     let pointer = if body["variants"].is_array() {
         "/variants/0"
     } else {
@@ -79,8 +86,7 @@ async fn no_body_accepts_an_array_as_an_object_or_names_a_rust_type() {
                 .map(|schema| bodies(&document, schema))
                 .unwrap_or_default()
             {
-                let is_product = path.starts_with("/v1/products");
-                let body = if is_product { completed(body) } else { body };
+                let body = completed(&path, body);
                 let request = world.overwrite(method.to_uppercase().parse().unwrap(), &path);
                 let request = request.bearer_auth(&key).json(&body);
                 let text = request.read_text().await;

@@ -105,10 +105,7 @@ async fn every_body_rejects_an_unknown_field_at_any_depth() {
         for object in objects {
             // In a merge patch, `null` removes a field, so the parser might never see it.
             for value in [json!(1), Value::Null] {
-                let mut body = nested(&format!("{object}/nmae"), value);
-                if path.starts_with("/v1/products") {
-                    body = completed(body);
-                }
+                let body = completed(path, nested(&format!("{object}/nmae"), value));
                 let request = shop.overwrite(method.clone(), &url).json(&body);
                 let text = request.read_text().await;
                 checked += 1;

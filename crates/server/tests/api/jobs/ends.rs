@@ -49,8 +49,8 @@ async fn a_wait_ends_with_the_job_on_whichever_server_it_ran(client: Client) {
         .job_store
         .settle(vec![Settlement { fence, outcome }]);
     elsewhere.await.unwrap();
-    let answer = tokio::time::timeout(std::time::Duration::from_secs(10), wait.ok());
-    assert_eq!(answer.await.unwrap()["state"], "completed");
+    let response = tokio::time::timeout(std::time::Duration::from_secs(10), wait.ok());
+    assert_eq!(response.await.unwrap()["state"], "completed");
 }
 
 #[tokio::test]
@@ -68,8 +68,8 @@ async fn a_wait_is_only_for_own_jobs_and_ends_at_shutdown() {
     // Other API keys still find a slot.
     assert_eq!(get(&client.admin, 1).ok().await["state"], "waiting");
     client.world.jobs.host().stop.cancel();
-    let answer = tokio::time::timeout(std::time::Duration::from_secs(10), wait.ok());
-    assert_eq!(answer.await.unwrap()["state"], "waiting");
+    let response = tokio::time::timeout(std::time::Duration::from_secs(10), wait.ok());
+    assert_eq!(response.await.unwrap()["state"], "waiting");
 }
 
 async fn a_job_waits_only_for_stored_jobs_that_its_producer_may_read(client: Client) {
