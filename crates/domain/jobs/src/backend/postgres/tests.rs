@@ -113,6 +113,7 @@ fn statements() -> Vec<(&'static str, &'static str)> {
         (DEPTH, "jobs_places"),
         (DEPTH, "jobs_lines"),
         (UNFINISHED.postgres(&["id"]).sql, "jobs_places"),
+        (UNFINISHED.postgres(&["id"]).sql, "dependencies_by_job"),
         (RECENT, "history_completed"),
         (THROUGHPUT, "history_completed"),
         (THROUGHPUT, "history_ended"),

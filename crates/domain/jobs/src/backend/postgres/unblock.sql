@@ -6,7 +6,7 @@ WITH unblocked AS (
         run_at = greatest(j.run_at, clock_timestamp())
     FROM unnest((SELECT $1::uuid[])) AS g (id)
     WHERE j.id = ANY (ARRAY[g.id]) AND j.is_dependent
-        AND (SELECT true FROM stanchion_jobs.dependencies AS d WHERE d.job = g.id LIMIT 1) IS NULL
+        AND (SELECT true FROM stanchion_jobs.dependencies AS d WHERE d.job = g.id AND d.awaited <> d.job LIMIT 1) IS NULL
     RETURNING j.queue, j.concurrency_key
 )
 SELECT DISTINCT queue::text, concurrency_key FROM unblocked

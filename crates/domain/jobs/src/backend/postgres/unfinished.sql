@@ -14,7 +14,7 @@ SELECT id, queue, kind, priority, state, args, input, max_attempts, max_lost_lea
         SELECT string_agg(d.awaited::text, ' ' ORDER BY h.state IS DISTINCT FROM 'dead', d.awaited)
         FROM stanchion_jobs.dependencies AS d
         LEFT JOIN LATERAL (SELECT ended.state FROM stanchion_jobs.history AS ended WHERE ended.id = d.awaited LIMIT 1) AS h ON true
-        WHERE j.is_dependent AND d.job = j.id AND h.state IS DISTINCT FROM 'completed'
+        WHERE j.is_dependent AND d.job = j.id AND d.awaited <> d.job AND h.state IS DISTINCT FROM 'completed'
     ) AS waiting_for, notify
 FROM stanchion_jobs.jobs AS j
 CROSS JOIN LATERAL (SELECT (state = 'blocked' AND run_at <= statement_timestamp()) AS blocked) AS wait_list
