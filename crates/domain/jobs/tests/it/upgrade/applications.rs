@@ -76,6 +76,9 @@ async fn assert_converts_concurrent_enqueues(begin: &'static str) {
     ids.push(id);
     ids.push(enqueue(&mut waiting).await);
     execute(&mut waiting, "COMMIT").await;
+    for later in &MIGRATIONS.postgres[STEPS_OF_0_4 + 1..] {
+        execute(&mut migration, later.sql).await;
+    }
 
     // The third was open all along, and calls the function that it has cached.
     ids.push(enqueue(&mut late).await);
