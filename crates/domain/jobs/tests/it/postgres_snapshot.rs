@@ -72,7 +72,9 @@ async fn server(database: &Database, statement_timeout: Duration) -> Arc<dyn Job
         ..StoreConfig::new(database.url())
     };
     let store = Store::connect(config).await.unwrap();
-    store.ready().await.unwrap();
+    // On a busy machine, even these small statements can reach a short timeout.
+    let ready = async || Some(store.ready().await).filter(|ready| !is_timeout(ready));
+    eventually(ready).await.unwrap();
     stanchion_jobs::open(&store)
 }
 
@@ -124,8 +126,10 @@ async fn eventually<T>(call: impl AsyncFn() -> Option<T>) -> T {
     result.into_inner().unwrap()
 }
 
+/// The lease outlasts the test, because a count after a timeout skips leases that expired long ago.
 async fn claim_one(server: &dyn JobStore) -> Claimed {
-    eventually(async || server.claim(request(1, LONG)).await.ok()?.pop()).await
+    let lease_for = 2 * TEST_TIMEOUT;
+    eventually(async || server.claim(request(1, lease_for)).await.ok()?.pop()).await
 }
 
 /// Runs a supervisor without workers until it wants to start one.
