@@ -121,7 +121,9 @@ exports.webhooks = async (user) => {
   assert.equal(await user.button("Edit").count(), 0);
   await user.api("PUT", "/v1/webhooks/webhook", { types: ["*"] });
   await user.open("webhooks/webhook");
-  await user.sees("All events except orders, quantities, and job notifications");
+  await user.sees(
+    "All events except orders, quantities, and job notifications",
+  );
   await user.press("Edit");
   await user.dialog.getByLabel("Quantity changed").check();
   await user.confirm("Save");
