@@ -105,6 +105,7 @@ impl Release {
                 cargo.env_remove(name);
             }
         }
+        cargo.env_remove("OUT_DIR");
         run(cargo.current_dir(tree));
 
         let partial = binary.with_extension("partial");
