@@ -68,6 +68,9 @@ pub fn open(store: &Store) -> Arc<dyn JobStore> {
 
 /// Shortest statement timeout of a reopened job store.
 const SHORTEST_CALL_TIMEOUT: Duration = Duration::from_millis(100);
+/// Shortest time for opening its connections. That takes several round trips, and an attempt that
+/// times out starts from the beginning.
+const SHORTEST_CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Implements [`JobStore::reopen`] for both databases.
 async fn reopen(store: &Store, call_timeout: Duration) -> Result<Arc<dyn JobStore>, StoreError> {
@@ -79,7 +82,7 @@ async fn reopen(store: &Store, call_timeout: Duration) -> Result<Arc<dyn JobStor
     let config = StoreConfig {
         // One connection each for renewals, for rescues and for the listener of the store.
         max_connections: 3,
-        acquire_timeout: call_timeout,
+        acquire_timeout: call_timeout.max(SHORTEST_CONNECT_TIMEOUT),
         statement_timeout: call_timeout,
         ..store.config().clone()
     };

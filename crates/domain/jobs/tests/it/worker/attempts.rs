@@ -144,12 +144,17 @@ async fn a_handler_that_hangs_times_out(TestQueue { subject, .. }: TestQueue) {
     worker.stop().await;
 }
 
+/// Panics without a backtrace, which can take longer than a lease to print.
+fn panic_at_once(message: &'static str) {
+    std::panic::resume_unwind(Box::new(message));
+}
+
 /// Panics when it is dropped.
 struct Bomb;
 
 impl Drop for Bomb {
     fn drop(&mut self) {
-        panic!("it went off");
+        panic_at_once("it went off");
     }
 }
 
@@ -170,13 +175,12 @@ async fn a_handler_that_panics_when_it_is_dropped_has_timed_out(
 }
 
 fn no_tracer(_span: &tracing::Span, _parent: &Traceparent) {
-    panic!("no tracer");
+    panic_at_once("no tracer");
 }
 
 async fn a_panic_outside_of_the_handler_costs_a_lease_only(TestQueue { subject, .. }: TestQueue) {
     let config = WorkerConfig {
         link_trace: Some(no_tracer),
-        lease: Duration::from_millis(400),
         ..config("one")
     };
     let worker = start(&subject, handlers::<Work>(nothing), config);

@@ -8,7 +8,7 @@ use stanchion_jobs::{Context, JobsError, State, Worker, WorkerConfig};
 use stanchion_kernel::Clock;
 use stanchion_store::TxKind;
 use stanchion_store::postgres::script;
-use stanchion_testkit::{eventually, hold, on_both_databases};
+use stanchion_testkit::{Proxy, eventually, hold, on_both_databases};
 use tokio::sync::oneshot;
 
 use super::alone::{claim, crash, holder};
@@ -186,4 +186,21 @@ async fn a_slow_claim_gives_a_full_lease_on_postgres() {
         let full = one.claimed_at.saturating_add(SLOW_FOR + LEASE);
         assert!(until >= Some(full), "{until:?}, not {full:?}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn leases_are_renewed_if_connecting_takes_longer_than_a_call_may_on_postgres() {
+    let (_subject, database) = crate::databases::postgres().await;
+    let (login, rest) = database.url().split_once('@').unwrap();
+    let (address, name) = rest.split_once('/').unwrap();
+    let proxy = Proxy::start(address);
+    let store = crate::databases::open(&format!("{login}@{}/{name}", proxy.addr())).await;
+    proxy.delay(Duration::from_millis(40));
+    let job_store = stanchion_jobs::open(&store);
+    let own = job_store.reopen(Duration::from_millis(100)).await.unwrap();
+    eventually("a call succeeds", LONG, || async {
+        own.now().await.is_ok()
+    })
+    .await;
 }
