@@ -161,6 +161,13 @@ impl StoreError {
     }
 }
 
+/// Whether PgBouncer or RDS Proxy rejects the settings of a new connection. Neither has a code of
+/// its own for that.
+fn rejects_options(message: &str) -> bool {
+    message.starts_with("unsupported startup parameter")
+        || (message.contains("RDS Proxy") && message.contains("options"))
+}
+
 /// Maps the error codes of PostgreSQL (appendix A of its manual). `note` records a fault, and
 /// returns its text.
 fn by_code(
@@ -180,8 +187,7 @@ fn by_code(
         "XX000" if matches!(routine, Some("mdextend" | "mdzeroextend")) => {
             StoreError::Full(note(Fault::Full))
         }
-        // PgBouncer has no code of its own for this error.
-        "08P01" if message.starts_with("unsupported startup parameter") => {
+        "08P01" | "0A000" if rejects_options(message) => {
             let advice = "for a pooler, set `database.pooler` to `transaction`";
             StoreError::Unavailable(format!("{message}; {advice}"))
         }
@@ -203,5 +209,18 @@ fn by_code(
             StoreError::Unavailable(message.to_owned())
         }
         _ => StoreError::Database(format!("{message} ({code})")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::PgError;
+
+    #[test]
+    fn a_proxy_that_rejects_our_options_points_to_the_setting() {
+        let message =
+            "Feature not supported: RDS Proxy currently doesn't support command-line options.";
+        let error = PgError::of_response("0A000", message, None, true).to_string();
+        assert!(error.contains("`database.pooler`"), "{error}");
     }
 }

@@ -9,8 +9,8 @@ use super::wire::Wire;
 use super::{PgError, query_as};
 use crate::StoreError;
 
-/// Timeout of the first connection and of each check. It is long, because a busy server is slow to
-/// accept connections and must not count as unreachable.
+/// Default timeout of the first connection and of each check. It is long, because a busy server is
+/// slow to accept connections and must not count as unreachable.
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// Oldest supported major version of PostgreSQL.
 const MIN_VERSION: i32 = 15;
@@ -115,7 +115,8 @@ pub(super) async fn encryption(options: Options) -> String {
 /// Makes a new connection and returns whether it is read-only; `None` if the statement gets no
 /// response in time. An unsupported server is an error.
 async fn probe(options: &Options) -> Result<Option<bool>, StoreError> {
-    let mut wire = tokio::time::timeout(TIMEOUT, Wire::connect(options, options.tls()?))
+    let connect_timeout = options.connect_timeout.unwrap_or(TIMEOUT);
+    let mut wire = tokio::time::timeout(connect_timeout, Wire::connect(options, options.tls()?))
         .await
         .map_err(|_| PgError::timed_out())?
         .map_err(|error| PgError::of_driver(&error))?;

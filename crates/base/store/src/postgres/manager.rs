@@ -191,7 +191,12 @@ impl managed::Manager for Manager {
         let mut pause = FIRST_PAUSE;
         loop {
             let host = Arc::clone(&self.0.host.borrow());
-            match Wire::connect(&host, host.tls()?).await.map(Box::new) {
+            let connect = Wire::connect(&host, host.tls()?);
+            let connect_timeout = host.connect_timeout.unwrap_or(Duration::MAX);
+            let Ok(connected) = tokio::time::timeout(connect_timeout, connect).await else {
+                continue;
+            };
+            match connected.map(Box::new) {
                 Ok(mut wire) => match self.set_up(&mut wire, &host).await {
                     Ok(is_read_only) => {
                         let now = self.0.clock.monotonic();

@@ -1,5 +1,7 @@
 //! The settings of a connection and of its session.
 
+use std::time::Duration;
+
 use tokio_postgres::Config;
 use tokio_postgres_rustls::MakeRustlsConnect;
 
@@ -26,6 +28,8 @@ pub(super) struct Options {
     pub(super) is_verified: bool,
     /// Whether statements stay prepared.
     pub(super) keeps_statements: bool,
+    /// The operator's timeout for one attempt to connect, including TLS and the login.
+    pub(super) connect_timeout: Option<Duration>,
 }
 
 impl Options {

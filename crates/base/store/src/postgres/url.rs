@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::time::Duration;
 
 use percent_encoding::percent_decode_str;
 use stanchion_kernel::settings::check_password;
@@ -15,11 +16,11 @@ use super::password_file;
 use super::tls::Certificates;
 use crate::StoreError;
 
-const SUPPORTED: &str = "application_name, dbname, host, hostaddr, options, password, port, \
-    sslcert, sslkey, sslmode, sslrootcert, target_session_attrs, user";
+const SUPPORTED: &str = "application_name, channel_binding, connect_timeout, dbname, host, \
+    hostaddr, options, password, port, sslcert, sslkey, sslmode, sslrootcert, target_session_attrs, user";
 
 /// Variables with which libpq demands a protection that we lack.
-const UNSUPPORTED_VARIABLES: &str = "PGCHANNELBINDING PGGSSENCMODE PGREQUIREAUTH PGREQUIREPEER PGREQUIRESSL PGSSLCRL PGSSLCRLDIR PGSSLMINPROTOCOLVERSION";
+const UNSUPPORTED_VARIABLES: &str = "PGGSSENCMODE PGREQUIREAUTH PGREQUIREPEER PGREQUIRESSL PGSSLCRL PGSSLCRLDIR PGSSLMINPROTOCOLVERSION";
 
 /// Directories in which a local server has its socket: Debian, macOS, and PostgreSQL's default.
 const SOCKET_DIRECTORIES: [&str; 3] = ["/var/run/postgresql", "/private/tmp", "/tmp"];
@@ -151,8 +152,9 @@ fn options(parameters: &Parameters) -> Result<Options, StoreError> {
                 .as_deref()
                 .unwrap_or("stanchion"),
         )
-        // A proxy that ends TLS has another certificate than the server.
-        .channel_binding(ChannelBinding::Disable);
+        .channel_binding(channel_binding(
+            get("channel_binding", "PGCHANNELBINDING").as_deref(),
+        )?);
     if let Some(address) = address.filter(|_| !is_socket) {
         config.hostaddr(
             address
@@ -192,7 +194,29 @@ fn options(parameters: &Parameters) -> Result<Options, StoreError> {
         certificates,
         is_verified,
         keeps_statements: false,
+        connect_timeout: connect_timeout(get("connect_timeout", "PGCONNECT_TIMEOUT").as_deref())?,
     })
+}
+
+/// Unlike in libpq, the default is `disable`, because a proxy that ends TLS has another certificate
+/// than the server.
+fn channel_binding(value: Option<&str>) -> Result<ChannelBinding, StoreError> {
+    match value {
+        None | Some("disable") => Ok(ChannelBinding::Disable),
+        Some("prefer") => Ok(ChannelBinding::Prefer),
+        Some("require") => Ok(ChannelBinding::Require),
+        Some(_) => Err(invalid(
+            "`channel_binding` must be disable, prefer or require",
+        )),
+    }
+}
+
+/// Zero and negative values set no timeout of their own.
+fn connect_timeout(value: Option<&str>) -> Result<Option<Duration>, StoreError> {
+    let seconds: i32 = value
+        .map_or(Ok(0), str::parse)
+        .map_err(|_| invalid("`connect_timeout` must be a whole number of seconds"))?;
+    Ok((seconds > 0).then(|| Duration::from_secs(seconds.unsigned_abs().into())))
 }
 
 fn default_host(port: u16, has_address: bool) -> String {

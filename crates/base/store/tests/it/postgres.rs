@@ -3,7 +3,8 @@ use std::time::Duration;
 use stanchion_store::postgres::{query, query_scalar};
 use stanchion_store::{Reserved, Store, StoreConfig, StoreError, Tx, TxKind};
 use stanchion_testkit::{
-    Certificate, Database, Postgres, PostgresOptions, Proxy, assert_matches, eventually, hold,
+    Certificate, Database, Postgres, PostgresOptions, Proxy, assert_contains, assert_matches,
+    eventually, hold,
 };
 
 use crate::databases::{Guard, backend, migrated, open, postgres};
@@ -131,6 +132,53 @@ async fn each_new_connection_reads_the_certificate_files_again() {
     assert!(error.contains("invalid peer certificate"), "{error}");
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn required_channel_binding_refuses_a_login_without_it() {
+    let server = Postgres::start(PostgresOptions {
+        tls: true,
+        ..PostgresOptions::default()
+    })
+    .await;
+    let url = format!(
+        "{}&channel_binding=require&connect_timeout=30",
+        server.url()
+    );
+    let trusted = Store::connect(&url).await.unwrap_err();
+    assert_contains(&trusted.to_string(), "channel binding");
+
+    let database = server.empty_database().await;
+    let require_password = "ALTER ROLE postgres PASSWORD 'secret';
+        COPY (SELECT 'hostssl all all 127.0.0.1/32 scram-sha-256') TO PROGRAM 'cat > pg_hba.conf';
+        SELECT pg_reload_conf()";
+    database.psql(require_password).await;
+    let url = format!("{url}&password=secret");
+    eventually("the login is bound", Duration::from_secs(30), || async {
+        Store::connect(&url).await.is_ok()
+    })
+    .await;
+}
+
+#[test]
+fn connect_timeout_limits_the_wait_for_a_silent_server() {
+    stanchion_testkit::in_clean_environment(|| {
+        assert_eq!(wait_for_a_silent_server("connect_timeout=1").as_secs(), 1);
+        assert_eq!(wait_for_a_silent_server("connect_timeout=40").as_secs(), 40);
+        assert_eq!(wait_for_a_silent_server("connect_timeout=0").as_secs(), 5);
+    });
+}
+
+/// Returns the time until the start fails, by a clock that skips all waiting.
+#[tokio::main(flavor = "current_thread", start_paused = true)]
+#[expect(clippy::disallowed_methods, reason = "only this clock is paused")]
+async fn wait_for_a_silent_server(parameter: &str) -> Duration {
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("postgres://u@{}?{parameter}", silent.local_addr().unwrap());
+    let started = tokio::time::Instant::now();
+    assert_matches!(Store::connect(url).await, Err(StoreError::Unavailable(_)));
+    started.elapsed()
+}
+
 #[test]
 fn url_parameters_that_would_be_ignored_are_rejected() {
     stanchion_testkit::in_clean_environment(reject_ignored_parameters);
@@ -142,9 +190,11 @@ async fn reject_ignored_parameters() {
         ("postgres://h/d?ssl=true", "`ssl`"),
         ("postgres://h/d?ssl_mode=verify-full", "`ssl_mode`"),
         (
-            "postgres://h/d#?channel_binding=require",
+            "postgres://h/d?channel_binding=required",
             "`channel_binding`",
         ),
+        ("postgres://h/d#?gssencmode=require", "`gssencmode`"),
+        ("postgres://h/d?connect_timeout=5s", "`connect_timeout`"),
         ("postgres://h/d?sslmode=allow", "`sslmode`"),
         ("postgres://h/d?sslmode=verify-ca", "verify-full"),
         (
