@@ -23,6 +23,7 @@
 //! Only the database that owns the object store deletes objects. A copy of that database, or
 //! another database that uses the same object store, deletes nothing. See [`Objects::claim`].
 
+mod download;
 mod error;
 mod heartbeat;
 mod identity;
@@ -375,7 +376,8 @@ impl Objects {
             if !is_deleted {
                 references::cancel_delete(&mut tx, &key, began_at).await?;
                 tx.commit().await?;
-                let reason = "the credentials do not allow the deletion of objects";
+                let reason =
+                    "the credentials or a retention rule do not allow the deletion of objects";
                 return Err(ObjectsError::Unavailable(reason.to_owned()));
             }
             references::finish_delete(&mut tx, &key, began_at).await?;

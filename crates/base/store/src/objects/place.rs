@@ -119,6 +119,23 @@ pub async fn probe((store, prefix): &Place) -> Result<(), ObjectsError> {
     }
 }
 
+/// Writes an object of its own and deletes it again. Returns `false` if only the deletion is
+/// refused.
+///
+/// # Errors
+/// [`ObjectsError::NoStore`], or [`ObjectsError::Unavailable`], also if the store refuses the write.
+pub async fn try_writing((store, prefix): &Place) -> Result<bool, ObjectsError> {
+    let at = join(prefix, "check");
+    store
+        .put(&at, "written by `stanchion serve --check`".into())
+        .await?;
+    match store.delete(&at).await {
+        Ok(()) | Err(object_store::Error::NotFound { .. }) => Ok(true),
+        Err(object_store::Error::PermissionDenied { .. }) => Ok(false),
+        Err(error) => Err(error.into()),
+    }
+}
+
 /// Path of an object below a prefix.
 pub(super) fn join(prefix: &Path, key: &str) -> Path {
     key.split('/').fold(prefix.clone(), Path::join)
@@ -153,7 +170,10 @@ pub fn local(directory: &str) -> Result<Place, ObjectsError> {
 fn s3(bucket: &str, settings: &[Setting]) -> Result<Arc<dyn ObjectStore>, ObjectsError> {
     use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
 
-    let mut builder = AmazonS3Builder::new();
+    // `DeleteObjects` reports a refusal inside a successful response, and `DeleteObject` by its status.
+    let mut builder = AmazonS3Builder::new()
+        .with_client_options(timeouts())
+        .with_disable_bulk_delete(true);
     for (name, value) in settings.iter().filter(|(name, _)| name.starts_with("AWS_")) {
         if let Ok(key) = name.to_ascii_lowercase().parse::<AmazonS3ConfigKey>() {
             builder = builder.with_config(key, value);
@@ -181,7 +201,7 @@ fn s3(_bucket: &str, _settings: &[Setting]) -> Result<Arc<dyn ObjectStore>, Obje
 fn azure(container: &str, settings: &[Setting]) -> Result<Arc<dyn ObjectStore>, ObjectsError> {
     use object_store::azure::{AzureConfigKey, MicrosoftAzureBuilder};
 
-    let mut builder = MicrosoftAzureBuilder::new();
+    let mut builder = MicrosoftAzureBuilder::new().with_client_options(timeouts());
     for (name, value) in settings.iter().filter_map(azure_setting) {
         if let Ok(key) = name.to_ascii_lowercase().parse::<AzureConfigKey>() {
             builder = builder.with_config(key, value);
@@ -237,8 +257,17 @@ fn check_plain_http(
     Ok(())
 }
 
+/// A request fails after 30 s without a response or a further byte of it. It has no total timeout,
+/// because an object can have any size.
+#[cfg(any(feature = "s3", feature = "azure"))]
+fn timeouts() -> object_store::ClientOptions {
+    object_store::ClientOptions::new()
+        .with_timeout_disabled()
+        .with_read_timeout(std::time::Duration::from_secs(30))
+}
+
 /// Up to three retries within ten seconds, so that clients get an error soon; jobs have their own
-/// retries. The timeout of an attempt is 30 s, and that of a connection 5 s, as in the library.
+/// retries.
 #[cfg(any(feature = "s3", feature = "azure"))]
 fn retries() -> object_store::RetryConfig {
     object_store::RetryConfig {

@@ -1,12 +1,16 @@
-//! The difference between a missing object and a missing bucket, container or directory.
+//! An object store whose errors mean what they say. Callers take three of them as final, which
+//! `object_store` does not report reliably:
 //!
-//! `object_store` reports both as `NotFound`, and silently creates a missing directory again.
-//! Callers take a missing object as final, whereas a missing store is an outage.
+//! * `NotFound` can also be a missing bucket, container or directory, which is an outage. The
+//!   library even creates a missing directory again.
+//! * `AlreadyExists` can also be a conflict with another write, which may still fail.
+//! * `PermissionDenied` is missing if the refusal is inside the response to a batch of deletions.
 
 use std::fmt;
 use std::io::ErrorKind;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use futures_util::stream::BoxStream;
@@ -17,6 +21,11 @@ use object_store::{
     ObjectStore, ObjectStoreExt as _, PutMultipartOptions, PutOptions, PutPayload, PutResult,
     Result,
 };
+
+use super::download;
+
+/// The pauses in milliseconds before the attempts of a write that conflicts with another one.
+const CONFLICT_PAUSES_MS: [u64; 4] = [0, 100, 400, 1_600];
 
 /// Error for a bucket, container or directory that does not exist.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -61,7 +70,23 @@ impl MissingRoot {
     }
 }
 
-/// An object store that returns `NotFound` only if its root exists.
+/// Recognizes Azure's refusal of one deletion in a batch. The library offers its status only at the
+/// end of a text.
+fn classify_refusal(error: Error) -> Error {
+    let is_refusal = |text: String| {
+        let status = text.rsplit_once(" (code: ").map(|(_, status)| status);
+        matches!(status, Some("401)" | "403)" | "409)" | "412)"))
+    };
+    match error {
+        Error::Generic { source, .. } if is_refusal(source.to_string()) => {
+            let path = String::new();
+            Error::PermissionDenied { path, source }
+        }
+        error => error,
+    }
+}
+
+/// An object store with the errors that this module describes, and with resumable downloads.
 #[derive(Debug)]
 pub(super) struct Rooted {
     pub(super) inner: Arc<dyn ObjectStore>,
@@ -115,11 +140,30 @@ impl ObjectStore for Rooted {
                 self.send(self.inner.get(at)).await?;
             }
         }
-        found.map_err(|error| self.missing.classify(error))
+        let found = found.map_err(|error| self.missing.classify(error))?;
+        Ok(download::resumable(&self.inner, found))
     }
 
     async fn put_opts(&self, at: &Path, bytes: PutPayload, how: PutOptions) -> Result<PutResult> {
-        self.send(self.inner.put_opts(at, bytes, how)).await
+        for pause_ms in CONFLICT_PAUSES_MS {
+            if pause_ms > 0 {
+                tokio::time::sleep(Duration::from_millis(pause_ms)).await;
+            }
+            let put = self.inner.put_opts(at, bytes.clone(), how.clone());
+            let put = self.send(put).await;
+            if !matches!(put, Err(Error::AlreadyExists { .. })) {
+                return put;
+            }
+            match self.head(at).await {
+                Ok(_) => return put,
+                Err(Error::NotFound { .. }) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Err(Error::Generic {
+            store: "object store",
+            source: format!("another write of {at} is still in progress").into(),
+        })
     }
 
     async fn put_multipart_opts(
@@ -134,7 +178,8 @@ impl ObjectStore for Rooted {
         &self,
         paths: BoxStream<'static, Result<Path>>,
     ) -> BoxStream<'static, Result<Path>> {
-        self.stream(self.inner.delete_stream(paths))
+        let deleted = self.stream(self.inner.delete_stream(paths));
+        deleted.map_err(classify_refusal).boxed()
     }
 
     fn list(&self, prefix: Option<&Path>) -> BoxStream<'static, Result<ObjectMeta>> {

@@ -7,6 +7,8 @@ mod follower;
 mod idempotency;
 mod migrations;
 mod objects;
+#[cfg(all(feature = "s3", feature = "azure"))]
+mod objects_imitated;
 mod pending;
 mod postgres;
 mod postgres_barrier;
