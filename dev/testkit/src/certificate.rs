@@ -1,7 +1,6 @@
 use rcgen::{CertificateParams, CertifiedIssuer, DistinguishedName, DnType, IsCa, KeyPair};
 
-/// A new certificate for `127.0.0.1` and `localhost`, with the certificate authority that signed
-/// it.
+/// A new certificate for a server, with the certificate authority that signed it.
 #[derive(Clone, Debug)]
 pub struct Certificate {
     /// Certificate of the authority in PEM format. Clients must trust it.
@@ -18,17 +17,26 @@ impl Certificate {
     /// # Panics
     /// If the system cannot generate keys.
     pub fn for_loopback() -> Self {
-        Self::make().expect("a certificate can be made")
+        Self::for_hosts(&["127.0.0.1", "localhost"])
     }
 
-    fn make() -> Result<Self, rcgen::Error> {
+    /// Creates an authority and a server certificate for these names and IP addresses.
+    ///
+    /// # Panics
+    /// If the system cannot generate keys.
+    pub fn for_hosts(hosts: &[&str]) -> Self {
+        Self::make(hosts).expect("a certificate can be made")
+    }
+
+    fn make(hosts: &[&str]) -> Result<Self, rcgen::Error> {
         let mut authority = CertificateParams::new(Vec::new())?;
         authority.is_ca = IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
         authority.distinguished_name = named("Stanchion test authority");
         let issuer = CertifiedIssuer::self_signed(authority, KeyPair::generate()?)?;
 
         let key = KeyPair::generate()?;
-        let mut server = CertificateParams::new(["127.0.0.1".into(), "localhost".into()])?;
+        let hosts: Vec<String> = hosts.iter().map(|&host| host.to_owned()).collect();
+        let mut server = CertificateParams::new(hosts)?;
         server.distinguished_name = named("Stanchion test server");
         let certificate = server.signed_by(&key, &issuer)?;
         Ok(Self {

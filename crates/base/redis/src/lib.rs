@@ -1,10 +1,12 @@
 #![doc = include_str!("../README.md")]
 
+mod certificates;
+mod cluster;
+
 use std::fmt;
 use std::time::Duration;
 
 use redis::aio::MultiplexedConnection;
-use redis::cluster::{ClusterClient, ClusterClientBuilder};
 use redis::sentinel::{SentinelClient, SentinelClientBuilder, SentinelServerType};
 use redis::{
     AsyncConnectionConfig, Client, ConnectionAddr, ConnectionInfo, ErrorKind,
@@ -12,8 +14,8 @@ use redis::{
 };
 use stanchion_kernel::settings::ServerUrl;
 
-/// Longest pause between two attempts of a client of a cluster.
-const LONGEST_WAIT_MS: u64 = 100;
+pub use self::certificates::RefusedCertificate;
+pub use self::cluster::{ClusterClient, ClusterConnection, Node};
 
 /// Address of Redis.
 #[derive(Clone, PartialEq, Eq)]
@@ -52,6 +54,13 @@ impl RedisAddress {
                 password: None,
             },
             None => Self::Single(urls.pop().unwrap_or_default()),
+        }
+    }
+
+    fn urls(&self) -> &[String] {
+        match self {
+            Self::Single(url) => std::slice::from_ref(url),
+            Self::Sentinel { urls, .. } | Self::Cluster { urls } => urls,
         }
     }
 }
@@ -104,10 +113,7 @@ impl Connector {
     /// # Errors
     /// If an address is invalid, or `place` is a cluster.
     pub fn new(place: &RedisAddress, timeouts: Timeouts) -> Result<Self, InvalidAddress> {
-        reject_parameters(match place {
-            RedisAddress::Single(url) => std::slice::from_ref(url),
-            RedisAddress::Sentinel { urls, .. } | RedisAddress::Cluster { urls } => urls,
-        })?;
+        reject_parameters(place.urls())?;
         let route = route(place)?;
         let config = AsyncConnectionConfig::new()
             .set_connection_timeout(Some(timeouts.connect))
@@ -125,27 +131,6 @@ impl Connector {
             .get_multiplexed_async_connection_with_config(&self.config)
             .await
     }
-}
-
-/// Creates a client of a cluster. It repeats a command up to `retries` times while slots move to
-/// another node.
-///
-/// # Errors
-/// If an address is invalid.
-pub fn cluster_client(
-    urls: &[String],
-    timeouts: Timeouts,
-    retries: u32,
-) -> Result<ClusterClient, InvalidAddress> {
-    reject_parameters(urls)?;
-    let client = ClusterClientBuilder::new(urls.iter().map(String::as_str))
-        .connection_timeout(timeouts.connect)
-        .response_timeout(timeouts.reply)
-        .overall_response_timeout(Some(timeouts.reply))
-        .max_retry_wait(LONGEST_WAIT_MS)
-        .retries(retries)
-        .build();
-    Ok(client?)
 }
 
 /// The client ignores parameters such as `ssl=true`, and would connect in clear text.
@@ -211,6 +196,6 @@ mod tests {
         let reply = Duration::ZERO;
         let timeouts = Timeouts { connect, reply };
         assert!(Connector::new(&RedisAddress::Single(url.clone()), timeouts).is_err());
-        assert!(cluster_client(&[url], timeouts, 0).is_err());
+        assert!(ClusterClient::new(&[url], timeouts, 0).is_err());
     }
 }

@@ -8,14 +8,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use redis::aio::MultiplexedConnection;
-use redis::cluster::ClusterClient;
-use redis::cluster_async::ClusterConnection;
 use redis::{Cmd, ErrorKind, FromRedisValue, RedisError, RedisResult, ServerErrorKind};
 use stanchion_kernel::Clock;
 use stanchion_kernel::breaker::{Breaker, BreakerConfig};
 use stanchion_kernel::calls::{self, CallKind};
 use stanchion_kernel::observe::{Dependency, breaker};
-use stanchion_redis::{Connector, InvalidAddress, RedisAddress, Timeouts, cluster_client};
+use stanchion_redis::{
+    ClusterClient, ClusterConnection, Connector, InvalidAddress, RedisAddress, Timeouts,
+};
 use tokio::sync::watch;
 use tokio::task::AbortHandle;
 use tokio::time::timeout;
@@ -210,7 +210,7 @@ impl Route {
         };
         let servers = match &config.place {
             RedisAddress::Cluster { urls } => {
-                Servers::Cluster(Box::new(cluster_client(urls, timeouts, RETRIES)?))
+                Servers::Cluster(Box::new(ClusterClient::new(urls, timeouts, RETRIES)?))
             }
             place => Servers::Primary(Box::new(Connector::new(place, timeouts)?)),
         };
@@ -223,9 +223,7 @@ impl Route {
         let connect = async {
             let mut connection = match &mut self.servers {
                 Servers::Primary(connector) => Connection::Primary(connector.connect().await?),
-                Servers::Cluster(client) => {
-                    Connection::Cluster(client.get_async_connection().await?)
-                }
+                Servers::Cluster(client) => Connection::Cluster(client.connect().await?),
             };
             connection.refuse_single_node().await?;
             let _missing: Vec<u8> = connection.run(&self.probe).await?;

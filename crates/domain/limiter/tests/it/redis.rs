@@ -1,6 +1,7 @@
 mod cluster;
 mod errors;
 mod failover;
+mod managed;
 mod recovery;
 mod script;
 

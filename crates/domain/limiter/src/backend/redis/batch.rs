@@ -6,6 +6,7 @@ use std::time::Duration;
 use redis::{Cmd, Value};
 
 use super::RedisConfig;
+use super::probe::Reading;
 use crate::backend::{Epoch, Settled};
 use crate::bucket::Level;
 use crate::lease::micros;
@@ -49,27 +50,36 @@ pub(super) fn encode(
     mut command: Cmd,
     epoch_key: &str,
     config: &RedisConfig,
-    is_managed: Option<bool>,
+    reading: Option<Reading>,
     operations: &[&Operation],
 ) -> Cmd {
     let mut arguments = Arguments::default();
     for operation in operations {
         arguments.operation(operation);
     }
-    command.arg(arguments.keys.len() + 2).arg(epoch_key);
+    command.arg(arguments.keys.len() + 3).arg(epoch_key);
     // The name of a limit has no `@`.
     command.arg(format!("{epoch_key}@node"));
+    command.arg(format!("{epoch_key}@evicted"));
     for key in &arguments.keys {
         command.arg(key);
     }
     command.arg(match (config.quarantine, config.acknowledged_by) {
         (None, 0) => "unprotected",
-        _ if is_managed == Some(true) => "managed",
+        _ if reading.is_some_and(|reading| reading.is_managed) => "managed",
         (Some(_), _) => "fenced",
         (None, _) => "acknowledged",
     });
     command.arg(micros(config.quarantine_after_loss()));
-    command.arg(u8::from(is_managed.is_some()));
+    command.arg(match reading {
+        None => "unknown",
+        Some(reading) if reading.is_primary => "primary",
+        Some(_) => "replica",
+    });
+    match reading.and_then(|reading| reading.evicted_keys) {
+        Some(count) => command.arg(count),
+        None => command.arg(""),
+    };
     for word in &arguments.arguments {
         command.arg(word.as_slice());
     }

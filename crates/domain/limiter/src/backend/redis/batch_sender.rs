@@ -70,7 +70,7 @@ impl BatchSender {
         } = &*self.calls;
         let operations: Vec<_> = calls.iter().map(|call| &call.operation).collect();
         let command = self.script.command();
-        let command = encode(command, epoch_key, config, seen.is_managed(), &operations);
+        let command = encode(command, epoch_key, config, seen.reading(), &operations);
         let takes = operations.iter().any(|operation| takes(operation));
         let script_run = ScriptRun {
             commands: acknowledged(command, config, takes),

@@ -1,8 +1,9 @@
 -- Performs operations on buckets, in their order and at one time of the server's clock.
 --
--- KEYS: the key of the epoch, the key of the node, and the keys of the buckets.
--- ARGV: the mode ("fenced", "acknowledged", "managed" or "unprotected"), the quarantine in
--- microseconds, 1 if the caller has read the server's settings or else 0, and the operations:
+-- KEYS: the keys of the epoch, the node and the last eviction, and the keys of the buckets.
+-- ARGV: the mode ("fenced", "acknowledged", "managed" or "unprotected") and the quarantine in
+-- microseconds. From the caller's last probe, the role ("primary", "replica" or "unknown") and the
+-- number of evicted keys (empty if Redis does not evict). Then the operations:
 --   check n (bucket cost)*n                          takes all costs or none
 --   charge bucket cost                               takes a cost, below zero if necessary
 --   refund bucket cost                               returns a cost; 2^53 or more resets the bucket
@@ -20,7 +21,7 @@
 local clock = redis.call('TIME')
 local now = tonumber(clock[1]) * 1e6 + tonumber(clock[2])
 
-local at_word = 3
+local at_word = 4
 local function word()
     at_word = at_word + 1
     return ARGV[at_word]
@@ -29,20 +30,35 @@ local function number()
     return tonumber(word())
 end
 
+-- Returns a section of INFO, or nil on Redis Enterprise, which does not allow that in a script.
+local function info(section)
+    local text = redis.pcall('INFO', section)
+    if type(text) == 'string' then
+        return text
+    elseif not string.find(text.err, 'not allowed from script', 1, true) then
+        error(text)
+    end
+end
+
 -- An epoch is a period in which Redis has lost no debit. A new one starts if the stored one is
 -- missing, if its buckets may be incomplete, or if the clock stepped back to before its start.
-local mode, replication, replid = ARGV[1], '', ''
+local mode, probed_role, probed_evictions = ARGV[1], ARGV[3], ARGV[4]
+local is_strict = mode == 'fenced' or mode == 'acknowledged'
+local replication, replid = '', ''
 if mode ~= 'unprotected' then
-    replication = redis.call('INFO', 'replication')
+    replication = info('replication')
+    if not replication and is_strict then
+        return redis.error_reply('ERR Redis does not allow INFO in a script')
+    end
+    replication = replication or (probed_role == 'primary' and 'role:master' or '')
     if not string.find(replication, 'role:master', 1, true) then
         -- A writable replica has the identity of its primary.
         return redis.error_reply('READONLY only the primary has buckets')
     end
     replid = string.match(replication, 'master_replid:(%x+)') or ''
 end
-local is_strict = mode == 'fenced' or mode == 'acknowledged'
 local identity = mode == 'fenced' and replid or ''
-local epoch, node = unpack(redis.call('MGET', KEYS[1], KEYS[2]))
+local epoch, node, eviction = unpack(redis.call('MGET', KEYS[1], KEYS[2], KEYS[3]))
 local known, start = string.match(epoch or '', '^(%x*)%-(%d+)$')
 start = tonumber(start)
 -- The replication ID and the process at the previous run, and the epoch that had no predecessor.
@@ -83,7 +99,7 @@ end
 local is_first = not epoch
 local has_epoch = start and start <= now
 if not has_epoch or may_have_lost_debits() then
-    if has_epoch and ARGV[3] == '0' then
+    if has_epoch and probed_role == 'unknown' then
         -- A managed Redis would keep its buckets, and any other must not use them. The caller's
         -- next probe tells which this is.
         return redis.error_reply('ERR Redis has failed over, and its settings have not been read yet')
@@ -102,6 +118,19 @@ end
 local open = start + tonumber(ARGV[2])
 -- From this moment no other primary admits tokens.
 local alone = first_epoch == epoch and start or open
+
+-- Any unknown bucket may have been evicted, so it fills from the last eviction that was noticed.
+-- The count also changes in a failover, which can hide the last evictions of the old primary.
+local evictions, evicted_at = string.match(eviction or '0 0', '^(%d+) (%d+)$')
+evicted_at = tonumber(evicted_at)
+if probed_evictions ~= '' then
+    local count = string.match(info('stats') or '', 'evicted_keys:(%d+)') or probed_evictions
+    if count ~= evictions or evicted_at > now then
+        evicted_at = now
+        redis.call('SET', KEYS[3], count .. ' ' .. string.format('%.0f', now))
+    end
+end
+evicted_at = math.min(evicted_at, now)
 
 local DENIED, GRANTED, QUARANTINED = 0, 1, 2
 local MAX_DEBT = 86400e6
@@ -184,8 +213,9 @@ end
 local function unknown(initial, history, burst)
     local created, refilled = string.match(history, '^(%d+) (%d+)')
     created = tonumber(created) or 0
-    local tokens, at = 0, math.max(open, math.min(created, now))
-    if initial == 'full' or (initial == 'auto' and alone <= created) or at < (tonumber(refilled) or 0) then
+    local tokens, at = 0, math.max(open, evicted_at, math.min(created, now))
+    local is_new = math.max(alone, evicted_at) <= created
+    if initial == 'full' or (initial == 'auto' and is_new) or at < (tonumber(refilled) or 0) then
         return burst, now
     end
     local old
@@ -295,7 +325,7 @@ end
 
 -- Reads a bucket from the arguments. Returns its current state and its index in KEYS.
 local function take_bucket(keeps_shape)
-    local place = number() + 2
+    local place = number() + 3
     local shape = { per_token = number(), per_micro = number(), burst = number() }
     local bucket = loaded[place]
     if not bucket then
@@ -307,7 +337,9 @@ local function take_bucket(keeps_shape)
                 per_token = shape.per_token, per_micro = shape.per_micro, burst = shape.burst,
                 units = tokens * shape.per_token, at = at, leases = {}, lent = 0,
             }
-            if empty_until(initial, history) > now then
+            -- Unless it is stored, the next eviction of any key would empty the bucket again.
+            local is_refilling = at == evicted_at and (now - at) * shape.per_micro < (shape.burst - tokens) * shape.per_token
+            if is_refilling or empty_until(initial, history) > now then
                 changed[place] = true
             end
         end
@@ -426,13 +458,13 @@ function calls.refund(is_retry)
 end
 
 function calls.once(is_known)
-    local marker = KEYS[number() + 2]
+    local marker = KEYS[number() + 3]
     local is_retry = not redis.call('SET', marker, '', 'NX', 'PX', word())
     return calls[word()](is_retry or is_known)
 end
 
 function calls.unless()
-    local is_known = redis.call('EXISTS', KEYS[number() + 2]) == 1
+    local is_known = redis.call('EXISTS', KEYS[number() + 3]) == 1
     return calls[word()](is_known)
 end
 

@@ -16,8 +16,6 @@ const FOUND_MISSING: Duration = Duration::from_secs(2);
 pub(super) const SETTINGS: &[&str] = &[
     "min-replicas-to-write",
     "min-replicas-max-lag",
-    "maxmemory",
-    "maxmemory-policy",
     "appendonly",
     "save",
     "rdb-del-sync-files",
@@ -30,8 +28,9 @@ pub struct FailoverStatus {
     pub promise: Promise,
     /// Reasons why the promise is not [`Promise::Exact`]. Each names the setting to change.
     pub remarks: Vec<String>,
-    /// Whether Redis hides its settings, as managed services do. Emptying the buckets after a
-    /// failover would not make the limits exact there, so they keep their tokens.
+    /// Whether Redis hides its settings, or hides its role from scripts, as managed services do.
+    /// Emptying the buckets after a failover would not make the limits exact there, so they keep
+    /// their tokens.
     pub is_managed: bool,
 }
 
@@ -45,7 +44,8 @@ pub enum Promise {
         /// Longest time with two primaries; `None` if it is unlimited.
         overlap: Option<Duration>,
     },
-    /// Redis evicts buckets when its memory is full, and an evicted bucket is full again.
+    /// Like [`Promise::Twice`], and Redis evicts buckets when its memory is full. Unknown buckets
+    /// then start as after a loss of data, and the debts of evicted ones are lost.
     Evicts,
 }
 
@@ -99,7 +99,8 @@ pub(super) struct Settings {
     /// `None` when `CONFIG GET` is not allowed.
     pub min_replicas: Option<u32>,
     pub max_lag: Option<Duration>,
-    pub evicts: Option<bool>,
+    /// Number of evicted keys; `None` if the policy evicts none.
+    pub evicted_keys: Option<u64>,
     /// Whether a restart can load a snapshot.
     pub loads_snapshot: bool,
 }
@@ -113,6 +114,8 @@ pub(super) struct Setup {
     pub after_last_write: Duration,
     /// Number of replicas that must confirm a debit.
     pub acknowledged_by: u32,
+    /// Whether the script may not call `INFO`, so that it cannot notice a promotion.
+    pub script_lacks_info: bool,
 }
 
 impl Settings {
@@ -127,23 +130,24 @@ impl Settings {
             let pair = config?.iter().find(|(known, _)| known == name)?;
             Some(pair.1.as_str())
         };
-        let memory = setting("maxmemory").map(|bytes| bytes != "0");
-        let policy = setting("maxmemory-policy").map(|policy| policy != "noeviction");
+        let min_replicas = setting("min-replicas-to-write").and_then(|count| count.parse().ok());
+        // A managed service has a memory limit even if it reports none.
+        let is_unlimited = min_replicas.is_some() && field("maxmemory").as_deref() == Some("0");
+        let evicts = !is_unlimited && field("maxmemory_policy").as_deref() != Some("noeviction");
+        let evicted_keys = field("evicted_keys").and_then(|count| count.parse().ok());
         Self {
             version: field("redis_version").unwrap_or_default(),
             role: field("role").unwrap_or_default(),
             replicas: field("connected_slaves")
                 .and_then(|count| count.parse().ok())
                 .unwrap_or_default(),
-            min_replicas: setting("min-replicas-to-write").and_then(|count| count.parse().ok()),
+            min_replicas,
             max_lag: setting("min-replicas-max-lag")
                 .and_then(|seconds| seconds.parse().ok())
                 .map(Duration::from_secs),
             loads_snapshot: setting("appendonly") == Some("no")
                 && (setting("save") != Some("") || setting("rdb-del-sync-files") == Some("no")),
-            evicts: memory
-                .zip(policy)
-                .map(|(bounded, evicts)| bounded && evicts),
+            evicted_keys: evicts.then_some(evicted_keys.unwrap_or(0)),
         }
     }
 
@@ -167,20 +171,17 @@ impl Settings {
     /// Derives the promise from the settings.
     pub(super) fn assess(&self, setup: &Setup) -> FailoverStatus {
         let mut remarks = Vec::new();
-        match self.evicts {
-            Some(false) => {}
-            Some(true) => {
-                let remark = "`maxmemory-policy` must be `noeviction`, because an evicted bucket comes back full";
-                return FailoverStatus {
-                    promise: Promise::Evicts,
-                    remarks: vec![remark.to_owned()],
-                    is_managed: false,
-                };
-            }
-            None => {
-                remarks.push("the configuration cannot be read (CONFIG GET)".to_owned());
-            }
+        if self.evicted_keys.is_some() {
+            let remark = "`maxmemory-policy` must be `noeviction`, because an evicted bucket loses its tokens and debts";
+            remarks.push(remark.to_owned());
         }
+        if self.min_replicas.is_none() {
+            remarks.push("the configuration cannot be read (CONFIG GET)".to_owned());
+        }
+        if setup.script_lacks_info {
+            remarks.push("scripts cannot notice a failover (INFO)".to_owned());
+        }
+        let is_managed = self.min_replicas.is_none() || setup.script_lacks_info;
         let is_exact = match setup.quarantine {
             None => {
                 self.is_acknowledged(setup.acknowledged_by, &mut remarks)
@@ -191,7 +192,9 @@ impl Settings {
             }
             Some(quarantine) => self.is_fenced(quarantine, setup.after_last_write, &mut remarks),
         };
-        let promise = if is_exact && self.evicts.is_some() {
+        let promise = if self.evicted_keys.is_some() {
+            Promise::Evicts
+        } else if is_exact && !is_managed {
             Promise::Exact
         } else {
             Promise::Twice {
@@ -201,7 +204,7 @@ impl Settings {
         FailoverStatus {
             promise,
             remarks,
-            is_managed: self.evicts.is_none(),
+            is_managed,
         }
     }
 

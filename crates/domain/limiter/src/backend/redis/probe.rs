@@ -1,7 +1,7 @@
 //! Regularly reads the settings of Redis, because they can change, and tests whether it accepts
 //! checks.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures_util::future::join_all;
 use stanchion_kernel::observe::Dependency;
@@ -15,41 +15,62 @@ use crate::bucket::Shape;
 use crate::operation::{BucketRef, Operation};
 use crate::{Initial, LimiterError, Origin, observe};
 
-/// Last known status; `None` before the first contact.
+/// The script's error if it needs `INFO` and may not call it.
+const SCRIPT_LACKS_INFO: &str = "Redis does not allow INFO in a script";
+
+/// What the script needs to know from the last probe.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Reading {
+    /// See [`FailoverStatus::is_managed`].
+    pub(super) is_managed: bool,
+    pub(super) is_primary: bool,
+    /// Number of keys that all primaries have evicted; `None` if their policy evicts none.
+    pub(super) evicted_keys: Option<u64>,
+}
+
+/// Result of the last probe; `None` before the first contact with a primary.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Seen(Arc<Mutex<Option<FailoverStatus>>>);
+pub(super) struct Seen(Arc<Mutex<Option<(FailoverStatus, Reading)>>>);
 
 impl Seen {
+    fn lock(&self) -> MutexGuard<'_, Option<(FailoverStatus, Reading)>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     pub(super) fn get(&self) -> Option<FailoverStatus> {
-        self.0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.lock().as_ref().map(|(status, _)| status.clone())
     }
 
     /// The promise, for the bound of every decision.
     pub(super) fn promise(&self) -> Option<Promise> {
-        let seen = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        seen.as_ref().map(|status| status.promise)
+        self.lock().as_ref().map(|(status, _)| status.promise)
     }
 
-    /// Whether Redis is [managed](FailoverStatus::is_managed); `None` before the first contact.
-    pub(super) fn is_managed(&self) -> Option<bool> {
-        let seen = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        seen.as_ref().map(|status| status.is_managed)
+    pub(super) fn reading(&self) -> Option<Reading> {
+        self.lock().as_ref().map(|(_, reading)| *reading)
     }
 
-    /// Stores and logs a changed status.
-    fn set(&self, status: FailoverStatus) {
-        let mut seen = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if seen.as_ref() == Some(&status) {
-            return;
+    /// Stores the state of the primaries, and logs a changed status.
+    fn set(&self, status: FailoverStatus, evicted_keys: Option<u64>) {
+        let mut seen = self.lock();
+        if seen.as_ref().is_none_or(|(known, _)| *known != status) {
+            observe::promise(status.promise);
+            for remark in &status.remarks {
+                tracing::warn!("Redis can admit more than the limits allow: {remark}");
+            }
         }
-        observe::promise(status.promise);
-        for remark in &status.remarks {
-            tracing::warn!("a Redis failover can admit more than the limits allow: {remark}");
+        let reading = Reading {
+            is_managed: status.is_managed,
+            is_primary: true,
+            evicted_keys,
+        };
+        *seen = Some((status, reading));
+    }
+
+    fn set_replica(&self) {
+        if let Some((_, reading)) = &mut *self.lock() {
+            reading.is_primary = false;
         }
-        *seen = Some(status);
     }
 }
 
@@ -89,6 +110,8 @@ pub(super) struct Probe {
     redis: Dependency,
     /// The epoch of each hash tag at the last successful probe.
     epochs: Vec<Epoch>,
+    /// The number of evicted keys at the last successful probe.
+    evicted_keys: Option<u64>,
 }
 
 impl Probe {
@@ -102,6 +125,7 @@ impl Probe {
             quarantine: config.quarantine,
             after_last_write: config.after_last_write(),
             acknowledged_by: config.acknowledged_by,
+            script_lacks_info: false,
         };
         Self {
             config: config.clone(),
@@ -111,6 +135,7 @@ impl Probe {
             seen,
             redis: Dependency::new("redis"),
             epochs: Vec::new(),
+            evicted_keys: None,
         }
     }
 
@@ -120,7 +145,11 @@ impl Probe {
     /// [`LimiterError::Config`] when a server cannot be used, [`LimiterError::Unavailable`] when it
     /// is unreachable or rejects checks.
     pub(super) async fn inspect(&mut self) -> Result<(), LimiterError> {
-        let read = self.read().await;
+        let mut read = self.read().await;
+        if matches!(&read, Err(LimiterError::Unavailable(why)) if why.contains(SCRIPT_LACKS_INFO)) {
+            self.setup.script_lacks_info = true;
+            read = self.read().await;
+        }
         self.redis.record(match &read {
             Err(LimiterError::Unavailable(why)) => Err(why),
             Err(error) => Err(error),
@@ -140,20 +169,30 @@ impl Probe {
                 None => status,
             });
         }
-        if let Some(status) = worst {
-            self.seen.set(status);
+        let evicted_keys = all.iter().filter_map(|settings| settings.evicted_keys);
+        let evicted_keys = evicted_keys.reduce(u64::saturating_add);
+        match worst {
+            Some(status) => self.seen.set(status, evicted_keys),
+            None => self.seen.set_replica(),
         }
         let epochs = take_tokens(&self.config, &self.queues).await?;
-        self.report_loss(&epochs);
+        self.report_loss(&epochs, evicted_keys);
         self.epochs = epochs;
+        self.evicted_keys = evicted_keys;
         Ok(())
     }
 
-    fn report_loss(&self, epochs: &[Epoch]) {
+    fn report_loss(&self, epochs: &[Epoch], evicted_keys: Option<u64>) {
         let pairs = self.epochs.iter().zip(epochs);
         let hash_tags = pairs.filter(|(before, now)| before != now).count();
+        let has_evicted = self.evicted_keys.is_some() && evicted_keys > self.evicted_keys;
         // Counting 0 registers the counter, so that `increase()` sees the first loss.
-        observe::bucket_losses(u64::from(hash_tags > 0));
+        observe::bucket_losses(u64::from(hash_tags > 0 || has_evicted));
+        if has_evicted {
+            tracing::warn!(
+                "Redis has evicted keys, so unknown rate limit buckets start empty; give it more memory"
+            );
+        }
         if hash_tags > 0 {
             tracing::warn!(
                 hash_tags,

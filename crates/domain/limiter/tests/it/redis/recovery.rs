@@ -18,7 +18,7 @@ use super::{config, connect};
 use crate::calls::{allows, check, left, try_check};
 
 /// A quarantine that outlasts the test.
-fn fenced(server: &Server) -> RedisConfig {
+pub(super) fn fenced(server: &Server) -> RedisConfig {
     RedisConfig {
         quarantine: Some(Duration::from_mins(5)),
         reply_within: Duration::from_secs(10),
@@ -36,7 +36,7 @@ fn acknowledged(server: &Server) -> RedisConfig {
 }
 
 /// Creates a limit of one token per day, after the start of the epoch.
-async fn new_limit(redis: &Redis) -> Limit {
+pub(super) async fn new_limit(redis: &Redis) -> Limit {
     redis.probe().await.expect("an epoch");
     let limit = Limit::new("daily", Rate::new(1, Duration::from_hours(24)), 1).expect("a limit");
     let history = LimitHistory::new(Clock::system().now(), limit.shape());

@@ -55,8 +55,8 @@ struct TimedScript<'a> {
 
 impl TimedScript<'_> {
     fn call(&mut self, now_us: u64, shape: Shape, words: &[&str], cost: u64) -> Vec<u64> {
-        let mut call = self.script.key(&["epoch", "node", "bucket"]);
-        call.arg(("unprotected", 0, 1)).arg(words);
+        let mut call = self.script.key(&["epoch", "node", "evicted", "bucket"]);
+        call.arg(("unprotected", 0, "primary", "")).arg(words);
         call.arg((1, shape.units_per_token(), shape.units_per_micro()));
         call.arg((shape.burst(), "auto", "", cost));
         call.arg((now_us / 1_000_000, now_us % 1_000_000));

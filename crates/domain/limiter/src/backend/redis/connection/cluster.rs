@@ -3,13 +3,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
-use redis::cluster::ClusterClient;
-use redis::cluster_async::ClusterConnection;
 use redis::cluster_routing::{
     MultipleNodeRoutingInfo, Route, RoutingInfo, SingleNodeRoutingInfo, SlotAddr,
 };
 use redis::{Cmd, ErrorKind, FromRedisValue, RedisError, RedisResult, Value};
-use stanchion_redis::cluster_client;
+use stanchion_redis::{ClusterClient, ClusterConnection};
 use tokio::sync::Mutex;
 
 use super::{Responses, ScriptRun};
@@ -50,15 +48,15 @@ struct Connections {
 impl Clients {
     async fn connect(&self) -> RedisResult<Connections> {
         Ok(Connections {
-            following: self.following.get_async_connection().await?,
-            once: self.once.get_async_connection().await?,
+            following: self.following.connect().await?,
+            once: self.once.connect().await?,
         })
     }
 }
 
 impl Cluster {
     pub(super) fn new(urls: &[String], config: &RedisConfig) -> Result<Self, LimiterError> {
-        let client = |retries| cluster_client(urls, config.timeouts(), retries);
+        let client = |retries| ClusterClient::new(urls, config.timeouts(), retries);
         let clients = Clients {
             following: client(RETRIES)?,
             once: client(0)?,

@@ -10,7 +10,7 @@ fn settings() -> Settings {
         replicas: 2,
         min_replicas: Some(2),
         max_lag: Some(Duration::from_secs(1)),
-        evicts: Some(false),
+        evicted_keys: None,
         loads_snapshot: false,
     }
 }
@@ -20,6 +20,7 @@ fn setup(quarantine: Option<u64>, acknowledged_by: u32) -> Setup {
         quarantine: quarantine.map(Duration::from_millis),
         after_last_write: AFTER,
         acknowledged_by,
+        script_lacks_info: false,
     }
 }
 
@@ -91,7 +92,6 @@ fn acknowledgement_by_every_replica_is_exact_without_a_fence() {
 #[test]
 fn what_is_not_told_is_not_trusted() {
     let silent = Settings {
-        evicts: None,
         min_replicas: None,
         max_lag: None,
         ..settings()
@@ -99,7 +99,7 @@ fn what_is_not_told_is_not_trusted() {
     let status = silent.assess(&setup(Some(60_000), 0));
     assert_eq!(status.promise, Promise::Twice { overlap: None });
     let forgetful = Settings {
-        evicts: Some(true),
+        evicted_keys: Some(0),
         ..settings()
     };
     let status = forgetful.assess(&setup(Some(60_000), 0));
@@ -118,17 +118,18 @@ fn the_bound_is_the_burst_and_what_comes_while_two_serve() {
 
 #[test]
 fn a_server_tells_its_settings() {
-    let info = "# Server\r\nredis_version:7.0.15\r\n# Replication\r\nrole:master\r\nconnected_slaves:2\r\n";
+    let info = "# Server\r\nredis_version:7.0.15\r\n# Replication\r\nrole:master\r\nconnected_slaves:2\r\nmaxmemory_policy:noeviction\r\n";
     let config = [
         ("min-replicas-to-write", "2"),
         ("min-replicas-max-lag", "1"),
-        ("maxmemory", "1000000"),
-        ("maxmemory-policy", "noeviction"),
     ];
     let config = config.map(|(name, value)| (name.to_owned(), value.to_owned()));
     assert_eq!(Settings::parse(info, Some(&config)), settings());
     let silent = Settings::parse(info, None);
-    assert_eq!((silent.evicts, silent.min_replicas), (None, None));
+    assert_eq!((silent.evicted_keys, silent.min_replicas), (None, None));
+    let evicting = "maxmemory:0\r\nmaxmemory_policy:volatile-lru\r\nevicted_keys:7\r\n";
+    assert_eq!(Settings::parse(evicting, None).evicted_keys, Some(7));
+    assert_eq!(Settings::parse(evicting, Some(&config)).evicted_keys, None);
     assert_eq!(silent.refuse_old(), Ok(()));
     let old = Settings::parse("redis_version:5.0.7\r\n", None);
     let error = old.refuse_old().expect_err("too old");
