@@ -147,12 +147,23 @@ impl Endpoint {
         }
     }
 
+    /// Checks a source without taking a message, and returns its backlog.
+    pub async fn try_source(&self, settings: &Settings) -> Result<u64, BrokerError> {
+        #[cfg(feature = "sqs")]
+        if let Address::Sqs(address) = &self.address {
+            address.try_receiving(settings).await?;
+        }
+        self.receiver(settings).await?.backlog().await
+    }
+
     /// Checks a destination without sending an event. A webhook gets a `HEAD` request, and may
     /// respond with any status.
     pub async fn check_destination(&self, settings: &Settings) -> Result<(), BrokerError> {
         match &self.address {
             Address::Webhook(url) => WebhookClient::new(url, settings, None)?.reach().await,
-            #[cfg(any(feature = "amqp", feature = "kafka", feature = "sqs"))]
+            #[cfg(feature = "sqs")]
+            Address::Sqs(address) => address.try_sending(settings).await,
+            #[cfg(any(feature = "amqp", feature = "kafka"))]
             _ => self.sender(settings).await.map(drop),
         }
     }

@@ -16,6 +16,9 @@ pub struct Settings {
     pub variables: Vec<(String, String)>,
     /// Keys that sign webhooks. Without any, requests are unsigned, as for a chat server.
     pub signing_keys: Vec<SigningKey>,
+    /// Time of the last replay. A FIFO queue of SQS drops an event that it got in the last five
+    /// minutes, unless this has changed since.
+    pub replayed_at: Option<Timestamp>,
     /// Clock for timestamps and signatures.
     pub clock: Clock,
 }

@@ -5,6 +5,7 @@ mod client;
 mod receiver;
 mod sender;
 
+use serde_json::json;
 use url::Url;
 
 use self::client::Client;
@@ -56,6 +57,23 @@ impl Address {
         Ok(Box::new(sender::SqsSender {
             client: Client::connect(&self.queue, settings).await?,
             is_fifo: self.queue.path().ends_with(".fifo"),
+            replayed_at: settings.replayed_at,
         }))
+    }
+
+    /// Tries the permissions of a receiver, with requests that cannot reach a message.
+    pub(crate) async fn try_receiving(&self, settings: &Settings) -> Result<(), BrokerError> {
+        let client = Client::connect(&self.queue, settings).await?;
+        let too_many = json!({ "MaxNumberOfMessages": REQUEST_SIZE + 1, "VisibilityTimeout": 0 });
+        client.try_action("ReceiveMessage", too_many).await?;
+        let unknown = json!({ "Entries": [{ "Id": "0", "ReceiptHandle": "unknown" }] });
+        client.try_action("DeleteMessageBatch", unknown).await
+    }
+
+    /// Tries the permission of a sender, with a batch that has no message.
+    pub(crate) async fn try_sending(&self, settings: &Settings) -> Result<(), BrokerError> {
+        let client = Client::connect(&self.queue, settings).await?;
+        let empty = json!({ "Entries": [] });
+        client.try_action("SendMessageBatch", empty).await
     }
 }

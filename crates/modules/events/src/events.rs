@@ -69,6 +69,7 @@ impl Plan {
             name: name.to_owned(),
             variables: variables(),
             signing_keys: Vec::new(),
+            replayed_at: None,
             clock: clock.clone(),
         };
         if config
@@ -108,24 +109,22 @@ impl Plan {
     /// the section of each with the result.
     pub async fn check(&self) -> Vec<(String, Result<String, BrokerError>)> {
         let sources = self.sources.iter().map(async |source| {
-            let backlog = async {
-                source
-                    .endpoint
-                    .receiver(&source.settings)
-                    .await?
-                    .backlog()
-                    .await
-            };
-            let result = backlog
-                .await
-                .map(|backlog| format!("{} has {backlog} waiting messages", source.endpoint));
+            let endpoint = &source.endpoint;
+            let result = endpoint.try_source(&source.settings).await.map(|backlog| {
+                format!("{endpoint} has {backlog} waiting messages; taking one was not tried")
+            });
             (format!("sources.{}", source.name), result)
         });
         let webhooks = self.webhooks.iter().map(async |webhook| {
             let result = webhook.endpoint.check_destination(&webhook.settings).await;
             (
                 format!("webhooks.{}", webhook.name),
-                result.map(|()| format!("{} can be reached", webhook.endpoint)),
+                result.map(|()| {
+                    format!(
+                        "{} can be reached; sending an event was not tried",
+                        webhook.endpoint
+                    )
+                }),
             )
         });
         let (mut sources, webhooks) = tokio::join!(join_all(sources), join_all(webhooks));

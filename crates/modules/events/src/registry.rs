@@ -180,6 +180,7 @@ impl Registry {
                 name: record.name.clone(),
                 variables: Vec::new(),
                 signing_keys,
+                replayed_at: None,
                 clock: store.clock().clone(),
             },
             headers,

@@ -261,6 +261,7 @@ impl Webhook {
         if !waiting.is_some_and(|page| page.entries.iter().any(|entry| entry.at < since)) {
             cursor.position = position;
         }
+        state.replayed_at = Some(now);
         let entry = Entry::new(by, Action::WebhookReplayed)
             .named_target(&self.row.name)
             .detail("since", since.to_string());

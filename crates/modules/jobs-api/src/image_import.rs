@@ -36,6 +36,9 @@ pub struct ImportArgs {
     /// follows the other images.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub position: Option<i64>,
+    /// Whether the job completes without an effect if the inbox lacks the file.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub if_exists: bool,
 }
 
 /// Location of the file of an [`ImportImage`].

@@ -86,6 +86,14 @@ impl Client {
         Ok(entries.iter().map(result).collect())
     }
 
+    /// Sends an invalid request, and fails only if SQS denies the action itself.
+    pub(super) async fn try_action(&self, action: &str, body: Value) -> Result<(), BrokerError> {
+        match self.call(action, body).await {
+            Err(error) if error.to_string().contains("AccessDenied") => Err(error),
+            _ => Ok(()),
+        }
+    }
+
     pub(super) async fn call(&self, action: &str, mut body: Value) -> Result<Value, BrokerError> {
         body["QueueUrl"] = self.queue.as_str().into();
         let call = tokio::time::timeout(TIMEOUT, self.post(action, body.to_string().into()));
@@ -197,7 +205,25 @@ fn refusal(action: &str, status: StatusCode, body: &Value) -> BrokerError {
     let code = body["__type"]
         .as_str()
         .and_then(|error_type| error_type.rsplit('#').next());
-    let code = code.unwrap_or(status.as_str());
+    classify(action, status, code.unwrap_or(status.as_str()))
+}
+
+/// Describes the failure of one entry of a batch like that of a whole request. `SenderFault` does
+/// not blame the entry, because SQS also sets it for throttling.
+pub(super) fn refusal_of_entry(action: &str, failure: &Value) -> BrokerError {
+    let status = if failure["SenderFault"] == true {
+        StatusCode::BAD_REQUEST
+    } else {
+        StatusCode::INTERNAL_SERVER_ERROR
+    };
+    classify(
+        action,
+        status,
+        failure["Code"].as_str().unwrap_or("no code"),
+    )
+}
+
+fn classify(action: &str, status: StatusCode, code: &str) -> BrokerError {
     let message = format!("SQS refused {action} with {code}");
     let fix = |step: &str| BrokerError::Config(format!("{message}; {step}"));
     match (status.as_u16(), code) {
@@ -205,7 +231,9 @@ fn refusal(action: &str, status: StatusCode, body: &Value) -> BrokerError {
         _ if code.contains("Throttl") => BrokerError::Unavailable(message),
         _ if status == 413 || INVALID_MESSAGE.contains(&code) => BrokerError::Rejected(message),
         (_, "QueueDoesNotExist") => fix("create the queue, or correct the URL"),
-        _ if code.starts_with("Kms") => fix("check the queue's KMS key and its permissions"),
+        _ if code.to_ascii_uppercase().starts_with("KMS") => {
+            fix("check the queue's KMS key and its permissions")
+        }
         _ => fix("check the URL, the AWS credentials, their permissions, and the clock"),
     }
 }

@@ -4,14 +4,18 @@ use base64::prelude::BASE64_STANDARD;
 use futures_util::future::join_all;
 use ring::digest::{SHA256, digest};
 use serde_json::{Value, json};
+use stanchion_kernel::Timestamp;
 
-use super::client::Client;
+use super::client::{Client, refusal_of_entry};
 use super::{CONCURRENCY, REQUEST_SIZE};
 use crate::{BrokerError, Event, Sender};
+
+const ACTION: &str = "SendMessageBatch";
 
 pub(super) struct SqsSender {
     pub(super) client: Client,
     pub(super) is_fifo: bool,
+    pub(super) replayed_at: Option<Timestamp>,
 }
 
 #[async_trait]
@@ -45,10 +49,10 @@ impl SqsSender {
 
     async fn request(&self, events: &[Event]) -> Result<Vec<Result<(), BrokerError>>, BrokerError> {
         let entries = events.iter().map(|event| self.entry(event)).collect();
-        let results = self.client.batch("SendMessageBatch", entries).await?;
+        let results = self.client.batch(ACTION, entries).await?;
         Ok(results
             .into_iter()
-            .map(|result| result.map_err(|failure| refusal(&failure)))
+            .map(|result| result.map_err(|failure| refusal_of_entry(ACTION, &failure)))
             .collect())
     }
 
@@ -56,7 +60,10 @@ impl SqsSender {
         let mut entry = json!({ "MessageBody": event.body });
         if self.is_fifo {
             entry["MessageGroupId"] = group(&event.key).into();
-            entry["MessageDeduplicationId"] = event.id.as_str().into();
+            entry["MessageDeduplicationId"] = match self.replayed_at {
+                Some(time) => format!("{}.{}", event.id, time.as_micros()).into(),
+                None => event.id.as_str().into(),
+            };
         }
         entry
     }
@@ -68,12 +75,4 @@ fn group(key: &str) -> String {
         return key.to_owned();
     }
     BASE64_STANDARD.encode(digest(&SHA256, key.as_bytes()))
-}
-
-fn refusal(failure: &Value) -> BrokerError {
-    let message = format!("SQS did not accept the event: {}", failure["Code"]);
-    if failure["SenderFault"] == true {
-        return BrokerError::Rejected(message);
-    }
-    BrokerError::Unavailable(message)
 }

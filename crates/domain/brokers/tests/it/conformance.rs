@@ -147,6 +147,7 @@ impl Queue {
             name: name.to_owned(),
             variables: broker.variables(),
             signing_keys: Vec::new(),
+            replayed_at: None,
             clock: Clock::system(),
         };
         let endpoint = Endpoint::parse(url).expect("the URL is valid");

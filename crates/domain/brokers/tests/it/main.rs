@@ -8,3 +8,5 @@ mod conformance;
 mod kafka;
 #[cfg(feature = "sqs")]
 mod sqs;
+#[cfg(feature = "sqs")]
+mod sqs_imitated;

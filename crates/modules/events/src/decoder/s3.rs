@@ -1,5 +1,7 @@
 //! Notifications of S3: sent directly or through EventBridge. MinIO and Ceph use the direct form.
 
+use std::borrow::Cow;
+
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
 use stanchion_jobs_api::image_import::{ImportArgs, ImportFile, is_ignored};
@@ -44,7 +46,7 @@ impl Inbox {
     pub(super) fn new_files(&self, body: &str) -> Result<Vec<NewFile>, String> {
         let notification = serde_json::from_str::<Value>(body)
             .map_err(|why| format!("the notification is not JSON: {why}"))?;
-        let created = if let Some(records) = notification["Records"].as_array() {
+        if let Some(records) = notification["Records"].as_array() {
             if records.len() > MAX_RECORDS {
                 return Err(format!(
                     "the notification has more than {MAX_RECORDS} records"
@@ -61,27 +63,45 @@ impl Inbox {
             let records = records
                 .iter()
                 .filter(|record| record["eventName"].as_str().is_some_and(is_created));
-            records
-                .map(|record| (&record["s3"], &record["eventTime"]))
-                .collect()
+            let files = records.map(|record| {
+                let key = decode(object_key(&record["s3"])?)?;
+                self.new_file(&record["s3"], &key, &record["eventTime"])
+            });
+            files.filter_map(Result::transpose).collect()
         } else if notification["source"] == "aws.s3" {
-            let is_created = notification["detail-type"] == "Object Created";
-            is_created
-                .then(|| (&notification["detail"], &notification["time"]))
-                .into_iter()
-                .collect::<Vec<_>>()
+            if notification["detail-type"] != "Object Created" {
+                return Ok(Vec::new());
+            }
+            self.files_of_event(&notification["detail"], &notification["time"])
         } else if notification["Event"] == "s3:TestEvent" {
-            Vec::new()
+            Ok(Vec::new())
         } else {
-            return Err("the message is not an S3 notification".to_owned());
-        };
-        let files = created
-            .into_iter()
-            .map(|(record, time)| self.new_file(record, time));
-        files.filter_map(Result::transpose).collect()
+            Err("the message is not an S3 notification".to_owned())
+        }
     }
 
-    fn new_file(&self, record: &Value, time: &Value) -> Result<Option<NewFile>, String> {
+    /// EventBridge does not document whether it encodes keys. So `front+back.jpg` announces that
+    /// file or `front back.jpg`, and each is imported if it exists.
+    fn files_of_event(&self, detail: &Value, time: &Value) -> Result<Vec<NewFile>, String> {
+        let key = object_key(detail)?;
+        let literal = self.new_file(detail, key, time);
+        let may_be_encoded = key.bytes().all(|byte| byte.is_ascii_graphic());
+        let other_key = decode(key)
+            .ok()
+            .filter(|other| may_be_encoded && other != key);
+        let decoded = other_key.map_or(Ok(None), |key| self.new_file(detail, &key, time));
+        match (literal, decoded) {
+            (Ok(Some(mut literal)), Ok(Some(mut decoded))) => {
+                literal.args.if_exists = true;
+                decoded.args.if_exists = true;
+                Ok(vec![literal, decoded])
+            }
+            (Ok(Some(file)), _) | (_, Ok(Some(file))) => Ok(vec![file]),
+            (literal, _) => literal.map(|_| Vec::new()),
+        }
+    }
+
+    fn new_file(&self, record: &Value, key: &str, time: &Value) -> Result<Option<NewFile>, String> {
         let bucket = &record["bucket"]["name"];
         let object = &record["object"];
         if self.bucket.as_ref().is_some_and(|inbox| bucket != inbox) {
@@ -89,14 +109,6 @@ impl Inbox {
                 "the bucket {bucket} is not the one in `media.inbox`"
             ));
         }
-        // Keys are encoded like the fields of a form.
-        let key = object["key"]
-            .as_str()
-            .ok_or("a record has no object key")?
-            .replace('+', " ");
-        let key = percent_decode_str(&key)
-            .decode_utf8()
-            .map_err(|_| "the object key is not UTF-8")?;
         let Some(key) = key
             .strip_prefix(&self.prefix)
             .filter(|key| !key.is_empty() && !key.ends_with('/') && !is_ignored(key))
@@ -115,7 +127,22 @@ impl Inbox {
                 file: ImportFile::Key(key.to_owned()),
                 alt: None,
                 position: None,
+                if_exists: false,
             },
         }))
     }
+}
+
+fn object_key(record: &Value) -> Result<&str, &'static str> {
+    record["object"]["key"]
+        .as_str()
+        .ok_or("a record has no object key")
+}
+
+/// Decodes a key that is encoded like the field of a form.
+fn decode(key: &str) -> Result<String, &'static str> {
+    percent_decode_str(&key.replace('+', " "))
+        .decode_utf8()
+        .map(Cow::into_owned)
+        .map_err(|_| "the object key is not UTF-8")
 }

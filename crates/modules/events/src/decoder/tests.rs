@@ -200,7 +200,8 @@ fn every_form_of_an_s3_notification_imports_the_same_file() {
     for form in [
         direct(put, "shop", key),
         minio,
-        bridge("Object Created", key),
+        bridge("Object Created", "in/TS/M/grün +1.jpg"),
+        bridge("Object Created", "in%2FTS%2FM%2Fgr%C3%BCn+%2B1.jpg"),
     ] {
         for body in [sns(&form), form] {
             let job = decode(&s3, Some(&body.to_string()), &body)
@@ -234,4 +235,23 @@ fn every_form_of_an_s3_notification_imports_the_same_file() {
     ] {
         assert!(decode(&s3, None, &body).is_err(), "{body}");
     }
+}
+
+#[test]
+fn a_key_from_eventbridge_may_be_encoded_or_not() {
+    let s3 = decoder(json!({"format": "s3"})).unwrap();
+    let args = |key: &str| {
+        let detail = json!({"bucket": {"name": "shop"}, "object": {"key": key}});
+        let event = json!({"source": "aws.s3", "detail-type": "Object Created", "detail": detail});
+        let jobs = decode(&s3, None, event).unwrap().into_iter();
+        jobs.map(|job| job.args.as_str().to_owned())
+            .collect::<Vec<_>>()
+    };
+    let both = [
+        r#"{"sku":"A+B","key":"A+B/front+back.jpg","if_exists":true}"#,
+        r#"{"sku":"A B","key":"A B/front back.jpg","if_exists":true}"#,
+    ];
+    assert_eq!(args("in/A+B/front+back.jpg"), both);
+    assert_eq!(args("in/A/1.jpg"), [r#"{"sku":"A","key":"A/1.jpg"}"#]);
+    assert_eq!(args("in/A/%ff.jpg"), [r#"{"sku":"A","key":"A/%ff.jpg"}"#]);
 }

@@ -258,8 +258,11 @@ impl<'a> Delivery<'a> {
             if !events.is_empty() {
                 let webhook = Arc::clone(self.webhook);
                 let mut sender = self.sender.take();
+                let replayed_at = self.state.borrow().replayed_at;
                 self.requests.spawn(async move {
-                    let sent = webhook.send_to_broker(&mut sender, &events).await;
+                    let sent = webhook
+                        .send_to_broker(&mut sender, &events, replayed_at)
+                        .await;
                     (numbers.into_iter().zip(sent).collect(), sender)
                 });
             }

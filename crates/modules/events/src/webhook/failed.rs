@@ -137,7 +137,7 @@ impl Webhook {
         let sent = if self.spec.endpoint.is_http() {
             Some(self.send_request(&event).await)
         } else {
-            self.send_to_broker(&mut None, &[event]).await.pop()
+            self.send_to_broker(&mut None, &[event], None).await.pop()
         };
         let Some(error) = sent.and_then(|sent| sent.error) else {
             let sql =

@@ -33,6 +33,8 @@ pub(super) struct State {
     pub(super) last_error: Option<LastError>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) former_ids: Option<FormerIds>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) replayed_at: Option<Timestamp>,
 }
 
 /// The columns that say what a webhook is.
@@ -353,6 +355,7 @@ impl State {
             connection: ConnectionState::Unknown,
             last_error: None,
             former_ids: None,
+            replayed_at: None,
         }
     }
 }

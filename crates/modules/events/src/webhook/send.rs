@@ -3,7 +3,8 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use stanchion_brokers::{BrokerError, Event, Reply, Sender, WebhookClient};
+use stanchion_brokers::{BrokerError, Event, Reply, Sender, Settings, WebhookClient};
+use stanchion_kernel::Timestamp;
 
 use super::Webhook;
 use super::window::Outcome;
@@ -97,10 +98,17 @@ impl Webhook {
         &self,
         sender: &mut Option<Box<dyn Sender>>,
         events: &[Event],
+        replayed_at: Option<Timestamp>,
     ) -> Vec<Sent> {
         let connected = match sender.take() {
             Some(sender) => Ok(sender),
-            None => self.spec.endpoint.sender(&self.spec.settings).await,
+            None => {
+                let settings = Settings {
+                    replayed_at,
+                    ..self.spec.settings.clone()
+                };
+                self.spec.endpoint.sender(&settings).await
+            }
         };
         let results = match connected {
             Ok(connected) => sender.insert(connected).send(events).await,

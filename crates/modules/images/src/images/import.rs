@@ -16,8 +16,15 @@ impl Images {
             file,
             alt,
             position,
+            if_exists,
         } = args;
         if matches!(&file, ImportFile::Key(key) if is_ignored(key)) {
+            return Ok(());
+        }
+        if if_exists
+            && let (ImportFile::Key(key), Some(inbox)) = (&file, &self.settings.inbox)
+            && !inbox.contains(key).await?
+        {
             return Ok(());
         }
         let edit = ImageEdit::new(ImagePatch { alt, position }).map_err(|_| {

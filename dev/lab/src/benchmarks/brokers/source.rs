@@ -84,6 +84,7 @@ impl Source<'_> {
             name: "producer".to_owned(),
             variables: self.broker.variables(),
             signing_keys: Vec::new(),
+            replayed_at: None,
             clock: self.shop.bench.clock.clone(),
         };
         Ok(self.endpoint.sender(&settings).await?)

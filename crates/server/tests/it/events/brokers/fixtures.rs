@@ -71,6 +71,7 @@ impl Queue {
                 name: name.to_owned(),
                 variables: broker.variables(),
                 signing_keys: Vec::new(),
+                replayed_at: None,
                 clock: Clock::system(),
             },
         };
