@@ -52,7 +52,7 @@ pub(crate) async fn read_small(headers: &HeaderMap, body: Body) -> Result<Bytes,
 }
 
 /// Reads the whole body, unless `admit` rejects one of its chunks.
-pub(crate) async fn read_checked(
+pub async fn read_checked(
     headers: &HeaderMap,
     mut body: Body,
     limits: BodyLimits,

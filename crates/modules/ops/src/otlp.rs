@@ -23,20 +23,23 @@ use stanchion_web::auth::{Authenticator, Scope};
 use stanchion_web::body::{self, BodyLimits};
 use stanchion_web::extract::media_type;
 use stanchion_web::problem::{Problem, ProblemKind};
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tonic::{Code, Status};
 
 use crate::Incidents;
 
-/// Limits of a body. The size also applies after decompression.
+/// Limits of a body. The size also applies after decompression. A default batch of the
+/// OpenTelemetry Collector has 8,192 spans, or about 5 MB.
 const LIMITS: BodyLimits = BodyLimits {
-    max_bytes: 4 << 20,
+    max_bytes: 16 << 20,
     read_timeout: Duration::from_secs(5),
 };
 /// Timeout of a request.
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// Largest number of concurrent requests.
 const MAX_REQUESTS: usize = 32;
+/// Largest size of their bodies together.
+const MAX_BYTES_IN_FLIGHT: usize = 128 << 20;
 
 /// Receiver for the telemetry of other processes. Senders need the scope `telemetry:write`, and
 /// other servers of the shop `telemetry:peer`.
@@ -48,6 +51,8 @@ pub struct OtlpReceiver {
     /// Monotonic time at which the rate has paid for all received bytes.
     paid_at: Mutex<Duration>,
     requests: Semaphore,
+    /// A permit for each byte of a body.
+    bytes: Arc<Semaphore>,
     /// Permit for decoding, so that telemetry uses at most one core.
     decoder: Arc<Semaphore>,
 }
@@ -76,6 +81,7 @@ impl OtlpReceiver {
             bytes_per_second: bytes_per_second.max(1) as f64,
             paid_at: Mutex::default(),
             requests: Semaphore::new(MAX_REQUESTS),
+            bytes: Arc::new(Semaphore::new(MAX_BYTES_IN_FLIGHT)),
             decoder: Arc::new(Semaphore::new(1)),
         });
         let mut router = Router::new();
@@ -178,16 +184,24 @@ impl OtlpReceiver {
             .requests
             .try_acquire()
             .map_err(|_| overloaded("too many concurrent requests"))?;
-        let body = body::read(&head.headers, body, LIMITS).await?;
+        let mut bytes = self.admit(0)?;
+        let admit = |chunk: &[u8]| self.admit(chunk.len()).map(|more| bytes.merge(more));
+        let body = body::read_checked(&head.headers, body, LIMITS, admit).await?;
         let decoder = Arc::clone(&self.decoder).acquire_owned().await;
         let receiver = Arc::clone(self);
         let add = move || {
-            let _decoder = decoder;
+            let _permits = (decoder, bytes);
             receiver.add(format, &body, is_gzip, scopes.allows(Scope::TelemetryPeer))
         };
         tokio::task::spawn_blocking(add)
             .await
             .map_err(|_| ProblemKind::INTERNAL)?
+    }
+
+    fn admit(&self, bytes: usize) -> Result<OwnedSemaphorePermit, Problem> {
+        Arc::clone(&self.bytes)
+            .try_acquire_many_owned(u32::try_from(bytes).unwrap_or(u32::MAX))
+            .map_err(|_| overloaded("the concurrent requests exceed 128 MiB"))
     }
 
     /// Decodes a body, adds it to the window, and returns the response message.

@@ -259,7 +259,7 @@ async fn the_receiver_checks_key_type_size_and_rate() {
     let without_ids = receiver.export(key, "application/json", without_ids);
     let partial = &without_ids.read_json().await["partialSuccess"];
     assert_eq!(partial["rejectedSpans"], "1");
-    let bomb = receiver.export(key, PROTOBUF, gzip(&vec![0; 5 << 20]));
+    let bomb = receiver.export(key, PROTOBUF, gzip(&vec![0; 17 << 20]));
     for (request, expected) in [
         (receiver.export("wrong", PROTOBUF, ""), 401),
         (receiver.export(&other, PROTOBUF, ""), 403),
@@ -276,6 +276,35 @@ async fn the_receiver_checks_key_type_size_and_rate() {
     assert_contains(
         &receiver.read("/metrics").await,
         "stanchion_incident_dropped_total{reason=\"invalid\"} 1",
+    );
+}
+
+#[tokio::test]
+async fn the_receiver_takes_a_default_batch_of_the_collector() {
+    let receiver = Receiver::start(&[]).await;
+    // Protobuf, with lengths of up to four bytes.
+    let field = |number: u8, content: &[u8]| {
+        let length = |shift: usize| ((content.len() >> shift) & 0x7f) as u8;
+        let head = [
+            (number << 3) | 2,
+            length(0) | 0x80,
+            length(7) | 0x80,
+            length(14) | 0x80,
+            length(21),
+        ];
+        [&head[..], content].concat()
+    };
+    let attribute = [
+        field(1, b"http.url"),
+        field(2, &field(1, b"https://shop/cart")),
+    ]
+    .concat();
+    let span = field(2, &field(9, &attribute).repeat(14));
+    let request = field(1, &field(2, &span.repeat(8_192)));
+    assert!(request.len() > 5_000_000);
+    assert_eq!(
+        status(receiver.export(&receiver.key, PROTOBUF, request)).await,
+        200
     );
 }
 

@@ -19,8 +19,8 @@ use messages::{
 };
 
 /// Largest number of objects and strings in a request. An empty span needs two bytes in a request,
-/// and about 170 in memory.
-const MAX_ELEMENTS: usize = 400_000;
+/// and about 170 in memory. An attribute counts as four, so 8,192 spans can have 28 each.
+const MAX_ELEMENTS: usize = 1_000_000;
 /// Depth of the deepest repeated message, which is an attribute of a metric point or of a span
 /// event.
 const DEPTH: u32 = 6;
@@ -84,7 +84,7 @@ impl Encoding {
     /// Decodes an export request.
     ///
     /// # Errors
-    /// If the request is malformed, or has more than 400,000 objects and strings.
+    /// If the request is malformed, or has more than a million objects and strings.
     pub fn decode(self, signal: Signal, bytes: &[u8]) -> Result<Batch, InvalidOtlp> {
         let elements = match self {
             Self::Protobuf => count_fields(bytes, DEPTH),

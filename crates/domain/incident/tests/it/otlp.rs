@@ -119,6 +119,27 @@ fn a_call_keeps_its_error_status_but_no_ids_and_a_request_has_the_attributes_of_
 }
 
 #[test]
+fn every_version_of_the_conventions_gives_the_status_and_the_service_of_a_call() {
+    let span = |kind: u8, key: &str, value: &str| {
+        let attribute = json!({"key": key, "value": {"stringValue": value}});
+        let span = json!({"name": "Pay", "kind": kind, "attributes": [attribute]});
+        let request = json!({"resourceSpans": [{"scopeSpans": [{"spans": [span]}]}]});
+        decode(request.to_string().as_bytes()).spans.remove(0)
+    };
+    for (key, success, error) in [
+        ("rpc.status_code", "OK", "NOT_FOUND"),
+        ("rpc.response.status_code", "OK", "NOT_FOUND"),
+        ("rpc.grpc.status_code", "0", "5"),
+    ] {
+        assert_eq!(span(2, key, success).outcome, Outcome::Success, "{key}");
+        assert_eq!(span(2, key, error).outcome, Outcome::ClientError, "{key}");
+    }
+    for key in ["server.service.name", "service.peer.name", "peer.service"] {
+        assert_eq!(&*span(3, key, "bank").operation.name, "Pay bank", "{key}");
+    }
+}
+
+#[test]
 fn null_in_json_is_the_default_value() {
     let json = br#"{"resourceLogs": null, "resourceSpans": [{"resource": {"attributes": null}, "scopeSpans": [{"spans": null},
         {"spans": [{"traceId": "00000000000000000000000000000001", "spanId": "0000000000000001", "name": null, "attributes": null}]}]}]}"#;
@@ -136,9 +157,9 @@ fn an_empty_interval_of_a_delta_histogram_has_no_mean() {
 
 #[test]
 fn a_small_request_cannot_expand_to_much_memory() {
-    let json = format!(r#"{{"resourceSpans":[{}{{}}]}}"#, "{},".repeat(500_000));
+    let json = format!(r#"{{"resourceSpans":[{}{{}}]}}"#, "{},".repeat(1_000_000));
     for (encoding, bytes) in [
-        (Encoding::Protobuf, [0x0a, 0].repeat(500_000)),
+        (Encoding::Protobuf, [0x0a, 0].repeat(1_000_001)),
         (Encoding::Json, json.into_bytes()),
     ] {
         let error = encoding.decode(Signal::Traces, &bytes).unwrap_err();

@@ -39,6 +39,8 @@ const IDENTITIES: &[&str] = &[
 /// Keys with the result of a feature flag, in the current and in the earlier conventions.
 #[rustfmt::skip]
 const VARIANTS: &[&str] = &["feature_flag.result.variant", "feature_flag.variant", "feature_flag.result.value"];
+/// Keys with the service that a call goes to, in the current and in the earlier conventions.
+const PEER_SERVICES: &[&str] = &["server.service.name", "service.peer.name", "peer.service"];
 /// Starts of words in keys whose values can be credentials or personal data.
 #[rustfmt::skip]
 const PRIVATE: &[&str] = &[
@@ -154,7 +156,7 @@ pub(super) fn call(name: &str, attributes: &[KeyValue]) -> Name {
     let peer = peer(attributes).unwrap_or_default();
     let host = peer.rsplit_once(':').map_or(&*peer, |(host, _)| host);
     let is_number = |part: &str| part.parse::<u32>().is_ok();
-    match text(attributes, "peer.service") {
+    match first(attributes, PEER_SERVICES) {
         None if host.contains(':') || host.split(['.', '-']).any(is_number) => name,
         None => format!("{name} {}", without_instance(host)).into(),
         Some(service) => format!("{name} {service}").into(),

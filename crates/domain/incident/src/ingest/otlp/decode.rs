@@ -298,6 +298,17 @@ fn error_status(attributes: &[KeyValue]) -> Option<String> {
     status.filter(|status| status.starts_with(['4', '5']))
 }
 
+/// The status is a name in the current conventions, and a number in the earliest ones.
+fn has_rpc_error(attributes: &[KeyValue]) -> bool {
+    let keys = [
+        "rpc.status_code",
+        "rpc.response.status_code",
+        "rpc.grpc.status_code",
+    ];
+    let status = keys.iter().find_map(|key| scalar(value(attributes, key)?));
+    status.is_some_and(|status| status != "OK" && status != "0")
+}
+
 fn outcome(span: &messages::Span, kind: SpanKind, status: Option<&str>) -> Outcome {
     let is_error = span
         .status
@@ -307,7 +318,6 @@ fn outcome(span: &messages::Span, kind: SpanKind, status: Option<&str>) -> Outco
         .events
         .iter()
         .any(|event| exception(&event.attributes).is_some());
-    let grpc_status = value(&span.attributes, "rpc.grpc.status_code").and_then(scalar);
     match status {
         _ if text(&span.attributes, REJECTED).is_some() => Outcome::Rejection,
         _ if is_error => Outcome::Failure,
@@ -316,7 +326,7 @@ fn outcome(span: &messages::Span, kind: SpanKind, status: Option<&str>) -> Outco
         _ if kind != SpanKind::Request => Outcome::Success,
         // By the conventions, a server does not mark the errors of its clients.
         Some(_) => Outcome::ClientError,
-        None if grpc_status.is_some_and(|code| code != "0") => Outcome::ClientError,
+        None if has_rpc_error(&span.attributes) => Outcome::ClientError,
         None if has_exception => Outcome::HiddenError,
         None => Outcome::Success,
     }
