@@ -13,7 +13,7 @@ use stanchion_kernel::settings::variables;
 use stanchion_kernel::temporary;
 use stanchion_limiter::backend::{FailoverStatus, Promise};
 use stanchion_limits_api::{BackendWord, buckets};
-use stanchion_store::objects::{Objects, ObjectsError, place};
+use stanchion_store::objects::{Objects, ObjectsError, SETTING, place};
 use stanchion_store::postgres::query_as;
 use stanchion_store::{Backend, Store, StoreError};
 use stanchion_storefront::Redis;
@@ -34,6 +34,9 @@ pub(super) async fn run(session: &Session) -> anyhow::Result<ExitCode> {
     match session.config.limiter.backend {
         BackendWord::Memory | BackendWord::Database => {}
         BackendWord::Redis | BackendWord::RedisCluster => {
+            let address = buckets::redis_config(&session.config.limiter).place;
+            let certificates = address.check_certificates().await;
+            certificates.context("cannot use `limiter.redis_urls`")?;
             let redis =
                 buckets::redis(&session.config.limiter, &session.clock, &session.entropy).await?;
             let status = redis.failover_status();
@@ -57,6 +60,8 @@ pub(super) async fn run(session: &Session) -> anyhow::Result<ExitCode> {
     }
     if let Some(redis) = session.config.cache.redis_config("") {
         Redis::new(redis.clone()).context("cannot use `cache.redis_urls`")?;
+        let certificates = redis.place.check_certificates().await;
+        certificates.context("cannot use `cache.redis_urls`")?;
         print(shared_cache(&Redis::check(&redis).await))?;
     }
     check_media(session).await?;
@@ -150,8 +155,8 @@ fn check_directories(session: &Session) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Reads from both object stores. `serve` would start without them, but a mistyped bucket must not
-/// pass a check.
+/// Reads from both object stores, and writes to that of the images. `serve` would start without
+/// them, but a mistyped bucket or a missing permission must not pass a check.
 async fn check_media(session: &Session) -> anyhow::Result<()> {
     let media = &session.config.media;
     let settings = ImageSettings::new(media, session.config.jobs.memory_mb << 20)?;
@@ -177,6 +182,17 @@ async fn check_media(session: &Session) -> anyhow::Result<()> {
         }
     }
     anyhow::ensure!(errors.is_empty(), errors.join("\n"));
+    // `check_directories` tests a directory without creating it.
+    if place::directory(url).is_none() {
+        let bucket = place::open(url, &variables, SETTING)?;
+        let written = timeout(limit, place::try_writing(&bucket)).await;
+        let failure = "cannot write to `media.store`";
+        print(if written.context(failure)?.context(failure)? {
+            "# `media.store` can be written"
+        } else {
+            "# `media.store` can be written, but refuses deletions, so unused images stay there"
+        })?;
+    }
     Ok(())
 }
 
@@ -246,7 +262,7 @@ fn print_limits(standing: Option<&FailoverStatus>) -> anyhow::Result<()> {
     let promise = match standing.promise {
         Promise::Exact => "a Redis failover admits nothing beyond the limits",
         Promise::Twice { .. } => "a Redis failover may admit a burst TWICE",
-        Promise::Evicts => "Redis may FORGET buckets, which then come back full",
+        Promise::Evicts => "Redis may FORGET buckets, and a failover may admit a burst TWICE",
     };
     print(format_args!("# {promise}"))?;
     for remark in &standing.remarks {

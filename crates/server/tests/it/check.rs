@@ -1,4 +1,7 @@
-use stanchion_testkit::{Postgres, PostgresOptions, assert_contains, assert_lacks, eventually};
+use stanchion_testkit::{
+    Certificate, Postgres, PostgresOptions, Redis, RedisOptions, assert_contains, assert_lacks,
+    eventually, free_port,
+};
 
 use crate::process::{Arguments as _, DEADLINE, fail, succeed};
 use crate::server::Server;
@@ -138,4 +141,101 @@ async fn a_check_fails_if_the_object_store_cannot_be_opened() {
     }
     succeed(with("file:media")).await;
     assert!(!site.has("media"));
+}
+
+/// Starts a cluster of one node that announces `127.0.0.1`, and returns it with its TLS port.
+async fn redis_with_tls(site: &Site, name: &str, certificate: &Certificate) -> (Redis, u16) {
+    let file = |ending: &str, pem: &str| {
+        let name = format!("{name}.{ending}");
+        site.write(&name, pem);
+        format!("\"{}\"", site.path().join(name).display())
+    };
+    let port = free_port();
+    let settings = [
+        ("tls-port", port.to_string()),
+        ("tls-cert-file", file("crt", &certificate.certificate)),
+        ("tls-key-file", file("key", &certificate.key)),
+        ("tls-ca-cert-file", file("ca", &certificate.authority)),
+        ("tls-auth-clients", "no".to_owned()),
+        ("tls-cluster", "yes".to_owned()),
+        ("cluster-announce-ip", "127.0.0.1".to_owned()),
+    ];
+    let redis = Redis::start(RedisOptions {
+        cluster: true,
+        settings: settings
+            .map(|(name, value)| (name.to_owned(), value))
+            .into(),
+        ..RedisOptions::default()
+    })
+    .await;
+    redis
+        .command(&["CLUSTER", "ADDSLOTSRANGE", "0", "16383"])
+        .await;
+    eventually("the cluster is ready", DEADLINE, async || {
+        redis
+            .command(&["CLUSTER", "INFO"])
+            .await
+            .contains("cluster_state:ok")
+    })
+    .await;
+    (redis, port)
+}
+
+#[tokio::test]
+#[ignore = "needs Redis"]
+async fn a_redis_node_that_announces_an_address_must_prove_the_configured_name() {
+    let site = Site::new();
+    let certificate = Certificate::for_hosts(&["localhost"]);
+    site.write("other.ca", Certificate::for_loopback().authority);
+    let (redis, port) = redis_with_tls(&site, "redis", &certificate).await;
+    redis
+        .command(&["ACL", "SETUSER", "shop", "on", ">secret", "~*", "+@all"])
+        .await;
+    let check = |section: &str, host: &str, authority: &str| {
+        let url = format!("rediss://shop:secret@{host}:{port}");
+        let check = site.command(CHECK).env("SSL_CERT_FILE", authority);
+        let check = check.env(format!("STANCHION_{section}__REDIS_URLS"), url);
+        let check = check.env(format!("STANCHION_{section}__REDIS_TIMEOUT_MS"), "5000");
+        match section {
+            "CACHE" => check.env("STANCHION_CACHE__REDIS_CLUSTER", "true"),
+            _ => check.env("STANCHION_LIMITER__BACKEND", "redis-cluster"),
+        }
+    };
+    for (section, success) in [
+        ("CACHE", "servers share products"),
+        ("LIMITER", "a Redis failover"),
+    ] {
+        // On a busy machine, the handshakes can exceed the timeout for connecting.
+        eventually(success, DEADLINE, async || {
+            succeed(check(section, "localhost", "redis.ca"))
+                .await
+                .contains(success)
+        })
+        .await;
+        let unknown = fail(check(section, "localhost", "other.ca")).await;
+        assert_contains(
+            &unknown,
+            &format!("the certificate of localhost:{port} is refused"),
+        );
+        assert_contains(
+            &fail(check(section, "127.0.0.1", "redis.ca")).await,
+            "not valid for name",
+        );
+    }
+    // The configured node is in order, but announces one that has another name.
+    let stranger = Certificate::for_hosts(&["stranger.invalid"]);
+    let (_stranger, other_port) = redis_with_tls(&site, "stranger", &stranger).await;
+    site.write("both.ca", certificate.authority + &stranger.authority);
+    let announce = [
+        "CONFIG",
+        "SET",
+        "cluster-announce-tls-port",
+        &other_port.to_string(),
+    ];
+    redis.command(&announce).await;
+    let refused = fail(check("CACHE", "localhost", "both.ca")).await;
+    assert_contains(
+        &refused,
+        &format!("the certificate of 127.0.0.1:{other_port} is refused"),
+    );
 }
