@@ -251,8 +251,8 @@ spec:
             backend:
               service: {name: stanchion, port: {name: http}}
 ---
-# Only the ingress reaches the API, because a client in `server.trusted_proxies` can claim any address. This has an effect only if the
-# network plugin of the cluster enforces policies.
+# Only the ingress, KEDA and Alertmanager reach the API, because a client in `server.trusted_proxies` can claim any address. This has an
+# effect only if the network plugin of the cluster enforces policies.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -267,6 +267,17 @@ spec:
         # For a load balancer outside of the cluster, use an `ipBlock` for each of its subnets instead.
         - namespaceSelector:
             matchLabels: {kubernetes.io/metadata.name: ingress} # REPLACE
+      ports: [{port: 8080}]
+    # Remove those that you do not use.
+    - from:
+        - namespaceSelector:
+            matchLabels: {kubernetes.io/metadata.name: keda}
+          podSelector:
+            matchLabels: {app: keda-operator}
+        - namespaceSelector:
+            matchLabels: {kubernetes.io/metadata.name: monitoring} # REPLACE
+          podSelector:
+            matchLabels: {app.kubernetes.io/name: alertmanager}
       ports: [{port: 8080}]
     - from:
         - namespaceSelector:
