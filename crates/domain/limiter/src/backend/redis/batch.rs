@@ -57,10 +57,9 @@ pub(super) fn encode(
     for operation in operations {
         arguments.operation(operation);
     }
-    command.arg(arguments.keys.len() + 3).arg(epoch_key);
+    command.arg(arguments.keys.len() + 2).arg(epoch_key);
     // The name of a limit has no `@`.
     command.arg(format!("{epoch_key}@node"));
-    command.arg(format!("{epoch_key}@evicted"));
     for key in &arguments.keys {
         command.arg(key);
     }

@@ -1,6 +1,6 @@
 -- Performs operations on buckets, in their order and at one time of the server's clock.
 --
--- KEYS: the keys of the epoch, the node and the last eviction, and the keys of the buckets.
+-- KEYS: the key of the epoch, the key of the node, and the keys of the buckets.
 -- ARGV: the mode ("fenced", "acknowledged", "managed" or "unprotected") and the quarantine in
 -- microseconds. From the caller's last probe, the role ("primary", "replica" or "unknown") and the
 -- number of evicted keys (empty if Redis does not evict). Then the operations:
@@ -58,11 +58,13 @@ if mode ~= 'unprotected' then
     replid = string.match(replication, 'master_replid:(%x+)') or ''
 end
 local identity = mode == 'fenced' and replid or ''
-local epoch, node, eviction = unpack(redis.call('MGET', KEYS[1], KEYS[2], KEYS[3]))
+local epoch, node = unpack(redis.call('MGET', KEYS[1], KEYS[2]))
 local known, start = string.match(epoch or '', '^(%x*)%-(%d+)$')
 start = tonumber(start)
--- The replication ID and the process at the previous run, and the epoch that had no predecessor.
-local last_replid, last_process, first_epoch = string.match(node or '', '^(%x*) (%S*) (.*)$')
+-- The replication ID and the process at the previous run, the epoch that had no predecessor, and
+-- the number of evicted keys with the time of its last change.
+local last_replid, last_process, first_epoch, evictions, evicted_at = string.match(node or '', '^(%x*) (%S*) (%S*) ?(%d*) ?(%d*)$')
+evictions, evicted_at = tonumber(evictions or '') or 0, math.min(tonumber(evicted_at or '') or 0, now)
 
 -- Bytes that this process has received as a replica. Redis 6 does not count them.
 local function replicated_bytes()
@@ -108,33 +110,31 @@ if not has_epoch or may_have_lost_debits() then
     epoch = identity .. '-' .. string.format('%.0f', start)
     redis.call('SET', KEYS[1], epoch)
 end
+-- Any unknown bucket may have been evicted, so it fills from the last eviction that was noticed.
+-- The count also changes in a failover, which can hide the last evictions of the old primary.
+if probed_evictions ~= '' then
+    local count = tonumber(string.match(info('stats') or '', 'evicted_keys:(%d+)') or probed_evictions)
+    if count ~= evictions then
+        evictions, evicted_at = count, now
+    end
+end
 -- The other modes record no process, and without one the next backup would look like a restart.
 local lacks_process = is_strict and last_process == ''
-if is_first or last_replid ~= replid or lacks_process then
+if is_first or last_replid ~= replid or lacks_process or evicted_at == now then
     first_epoch = is_first and epoch or first_epoch or ''
-    redis.call('SET', KEYS[2], replid .. ' ' .. process() .. ' ' .. first_epoch)
+    redis.call('SET', KEYS[2], string.format('%s %s %s %.0f %.0f', replid, process(), first_epoch, evictions, evicted_at))
 end
 -- Buckets that an earlier epoch may have used are empty until the quarantine ends.
 local open = start + tonumber(ARGV[2])
 -- From this moment no other primary admits tokens.
 local alone = first_epoch == epoch and start or open
 
--- Any unknown bucket may have been evicted, so it fills from the last eviction that was noticed.
--- The count also changes in a failover, which can hide the last evictions of the old primary.
-local evictions, evicted_at = string.match(eviction or '0 0', '^(%d+) (%d+)$')
-evicted_at = tonumber(evicted_at)
-if probed_evictions ~= '' then
-    local count = string.match(info('stats') or '', 'evicted_keys:(%d+)') or probed_evictions
-    if count ~= evictions or evicted_at > now then
-        evicted_at = now
-        redis.call('SET', KEYS[3], count .. ' ' .. string.format('%.0f', now))
-    end
-end
-evicted_at = math.min(evicted_at, now)
-
 local DENIED, GRANTED, QUARANTINED = 0, 1, 2
 local MAX_DEBT = 86400e6
 local MAX_LEASES = 64
+-- While Redis evicts, an unknown bucket is not full. A full one is then kept for this long, so that
+-- a client who returns after the time that it was told is admitted.
+local EVICTION_GRACE = 3600e6
 local loaded = {}
 local changed = {}
 
@@ -325,7 +325,7 @@ end
 
 -- Reads a bucket from the arguments. Returns its current state and its index in KEYS.
 local function take_bucket(keeps_shape)
-    local place = number() + 3
+    local place = number() + 2
     local shape = { per_token = number(), per_micro = number(), burst = number() }
     local bucket = loaded[place]
     if not bucket then
@@ -458,13 +458,13 @@ function calls.refund(is_retry)
 end
 
 function calls.once(is_known)
-    local marker = KEYS[number() + 3]
+    local marker = KEYS[number() + 2]
     local is_retry = not redis.call('SET', marker, '', 'NX', 'PX', word())
     return calls[word()](is_retry or is_known)
 end
 
 function calls.unless()
-    local is_known = redis.call('EXISTS', KEYS[number() + 3]) == 1
+    local is_known = redis.call('EXISTS', KEYS[number() + 2]) == 1
     return calls[word()](is_known)
 end
 
@@ -531,6 +531,9 @@ for place in pairs(changed) do
         table.insert(held, lease.ends)
         -- Leased tokens return at the rate after the end of the leases.
         ends = math.max(ends, lease.ends + bucket.lent * bucket.per_token / bucket.per_micro)
+    end
+    if now - evicted_at < EVICTION_GRACE then
+        ends = math.max(ends, now) + EVICTION_GRACE
     end
     local lives = string.format('%.0f', math.ceil((math.max(ends, now) - now) / 1000) + 1)
     redis.call('SET', KEYS[place], cmsgpack.pack(held), 'PX', lives)

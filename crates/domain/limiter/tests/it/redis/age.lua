@@ -9,7 +9,7 @@ for _, key in ipairs(redis.call('KEYS', ARGV[1])) do
     local text = redis.call('GET', key)
     if string.match(key, ':epoch$') then
         redis.call('SET', key, older(text))
-    elseif not string.match(key, '@node$') and not string.match(key, '@evicted$') then
+    elseif not string.match(key, '@node$') then
         local held = cmsgpack.unpack(text)
         held[1] = older(held[1])
         held[6] = held[6] - by

@@ -115,10 +115,10 @@ async fn a_new_bucket_fills_while_redis_keeps_evicting() {
     let server = evicting().await;
     let redis = connect_unprobed(config(&server, "evicting")).await;
     super::age(&server, "evicting", Duration::from_hours(24)).await;
-    let limit = Limit::new("slow", Rate::new(1, Duration::from_hours(1)), 5).expect("a limit");
+    let limit = Limit::new("slow", Rate::new(1, Duration::from_hours(1)), 1).expect("a limit");
     evict(&server).await;
     assert!(!allows(&redis, &limit, "new").await);
-    super::age(&server, "evicting", Duration::from_hours(1)).await;
+    super::age(&server, "evicting", Duration::from_mins(70)).await;
     // Any change of the count is taken for an eviction.
     server.command(&["hidden", "RESETSTAT"]).await;
     assert!(!allows(&redis, &limit, "newer").await);

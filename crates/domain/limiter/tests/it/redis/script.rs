@@ -55,7 +55,7 @@ struct TimedScript<'a> {
 
 impl TimedScript<'_> {
     fn call(&mut self, now_us: u64, shape: Shape, words: &[&str], cost: u64) -> Vec<u64> {
-        let mut call = self.script.key(&["epoch", "node", "evicted", "bucket"]);
+        let mut call = self.script.key(&["epoch", "node", "bucket"]);
         call.arg(("unprotected", 0, "primary", "")).arg(words);
         call.arg((1, shape.units_per_token(), shape.units_per_micro()));
         call.arg((shape.burst(), "auto", "", cost));
