@@ -84,15 +84,17 @@ impl Inbox {
     /// file or `front back.jpg`, and each is imported if it exists.
     fn files_of_event(&self, detail: &Value, time: &Value) -> Result<Vec<NewFile>, String> {
         let key = object_key(detail)?;
-        let literal = self.new_file(detail, key, time);
+        let mut literal = self.new_file(detail, key, time);
         let may_be_encoded = key.bytes().all(|byte| byte.is_ascii_graphic());
         let other_key = decode(key)
             .ok()
             .filter(|other| may_be_encoded && other != key);
+        if let (Ok(Some(file)), Some(_)) = (&mut literal, &other_key) {
+            file.args.if_exists = true;
+        }
         let decoded = other_key.map_or(Ok(None), |key| self.new_file(detail, &key, time));
         match (literal, decoded) {
-            (Ok(Some(mut literal)), Ok(Some(mut decoded))) => {
-                literal.args.if_exists = true;
+            (Ok(Some(literal)), Ok(Some(mut decoded))) => {
                 decoded.args.if_exists = true;
                 Ok(vec![literal, decoded])
             }

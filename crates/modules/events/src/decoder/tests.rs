@@ -252,6 +252,8 @@ fn a_key_from_eventbridge_may_be_encoded_or_not() {
         r#"{"sku":"A B","key":"A B/front back.jpg","if_exists":true}"#,
     ];
     assert_eq!(args("in/A+B/front+back.jpg"), both);
+    let maybe_ignored = r#"{"sku":"A","key":"A/%7E%24list.xlsx","if_exists":true}"#;
+    assert_eq!(args("in/A/%7E%24list.xlsx"), [maybe_ignored]);
     assert_eq!(args("in/A/1.jpg"), [r#"{"sku":"A","key":"A/1.jpg"}"#]);
     assert_eq!(args("in/A/%ff.jpg"), [r#"{"sku":"A","key":"A/%ff.jpg"}"#]);
 }

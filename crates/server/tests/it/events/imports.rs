@@ -50,6 +50,11 @@ async fn a_file_in_the_inbox_waits_for_its_product_and_becomes_an_image() {
     shop.delete(&format!("/v1/images/{image}")).await;
     hook.event("image.deleted", image).await;
 
+    let mut optional = import("A 1", "A 1/none.jpg");
+    optional["args"]["if_exists"] = json!(true);
+    let optional = shop.post("/v1/jobs", optional).await;
+    shop.job_in_state(id_of(&optional), "completed").await;
+
     for (key, reason) in [
         ("A-1/notes.txt", "not a JPEG"),
         ("A-1/none.jpg", "has no file"),
