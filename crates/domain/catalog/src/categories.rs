@@ -12,6 +12,7 @@ use stanchion_store::{Statement, Store, StoreError, Tx};
 
 use crate::edit::translations::TranslationsEdit;
 use crate::history::CategoryStep;
+use crate::model::limits::MAX_CATEGORY;
 use crate::model::{
     Category, CategoryEdit, CategoryLink, FieldError, SavedCategory, Translations, reject,
 };
@@ -20,7 +21,7 @@ use crate::reads::visibility;
 use crate::row::{read_breadcrumb, read_category};
 use crate::sql::{json, statement, texts};
 use crate::translating::{Entry, Outcome, translate_texts};
-use crate::tree::{Tree, category_change, category_keys};
+use crate::tree::{Tree, category_change, category_keys, first_slug, slugify, split};
 use crate::{Catalog, CatalogError, MAX_FEATURED, TextOwner, Write};
 
 static ALL: Statement = statement(
@@ -30,6 +31,7 @@ static ALL: Statement = statement(
     FROM stanchion_catalog.categories ORDER BY key
     COLLATE "C" --? postgres"#,
 );
+static AROUND: Statement = statement("category_around", include_str!("categories/around.sql"));
 static KNOWN: Statement = statement(
     "category_known",
     "SELECT key FROM stanchion_catalog.categories WHERE key {in texts $1}",
@@ -153,7 +155,7 @@ impl Catalog {
             None => Vec::new(),
         };
         let mut tx = self.store.begin().await?;
-        let tree = lock_tree(&mut tx).await?;
+        let tree = lock_tree_around(&mut tx, key, fields).await?;
         let mut saved = self
             .put_in_tree(&mut tx, tree, key, &edit, translate)
             .await?;
@@ -360,6 +362,38 @@ async fn lock_tree(tx: &mut Tx) -> Result<Tree, StoreError> {
     let now = lock(tx).await?;
     let all = ALL.query().run_in(tx, read_category).await?;
     Ok(Tree::new(all, now))
+}
+
+/// Like [`lock_tree`], but reads only what [`Tree::put`] needs to give a category these `fields`.
+async fn lock_tree_around(
+    tx: &mut Tx,
+    key: &str,
+    fields: &serde_json::Value,
+) -> Result<Tree, StoreError> {
+    let (implied_parent, _) = split(key);
+    let keys = [Some(key), implied_parent, fields["parent"].as_str()];
+    let keys: Vec<&str> = keys.into_iter().flatten().collect();
+    let slug = fields["slug"]
+        .as_str()
+        .map_or_else(|| first_slug(key), str::to_owned);
+    // The database cannot search for some invalid texts. The tree reports them.
+    let is_slug = slug.chars().count() <= MAX_CATEGORY && slug == slugify(&slug);
+    if !is_slug || keys.iter().any(|key| key.contains('\0')) {
+        return lock_tree(tx).await;
+    }
+    let now = lock(tx).await?;
+    let may_grow = !fields["featured"].is_null() || !fields["translations"].is_null();
+    let around = AROUND.query().bind(key.to_owned()).bind(texts(&keys));
+    let read = |row: &Row<'_>| Ok((read_category(row)?, row.get::<i64>("total")?));
+    let rows = around.bind(slug).bind(may_grow).run_in(tx, read).await?;
+    let total = rows.first().map_or(0, |(_, total)| *total);
+    let categories = rows.into_iter().map(|(category, _)| category).collect();
+    let tree = Tree::part(categories, usize::try_from(total).unwrap_or(0), now);
+    match implied_parent {
+        // A new parent needs a slug and a position of its own.
+        Some(parent) if tree.get(parent).is_none() => lock_tree(tx).await,
+        _ => Ok(tree),
+    }
 }
 
 async fn save(tx: &mut Tx, tree: Tree) -> Result<(), StoreError> {

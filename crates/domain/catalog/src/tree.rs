@@ -1,6 +1,6 @@
 //! Rules of the category tree, without I/O.
 //!
-//! Only one transaction at a time reads all categories into a [`Tree`], changes it and writes the
+//! Only one transaction at a time reads categories into a [`Tree`], changes it and writes the
 //! changed rows. So concurrent changes cannot form a cycle, share a slug or exceed a bound
 //! together.
 
@@ -40,9 +40,11 @@ const MAX_POSITION: i64 = 1_000_000;
 /// Largest length of a derived slug, which leaves room for a suffix.
 const MAX_DERIVED_SLUG: usize = MAX_CATEGORY - 10;
 
-/// All categories of a catalog.
+/// All categories of a catalog, or those that one change depends on.
 pub(crate) struct Tree {
     categories: BTreeMap<String, Category>,
+    /// Number of the categories that were not read.
+    unread: usize,
     /// Key of the category that each current or old slug leads to.
     slugs: HashMap<String, String>,
     /// Highest position below each parent.
@@ -76,6 +78,7 @@ impl Tree {
             }
         }
         Self {
+            unread: 0,
             slugs,
             last_positions,
             categories: all
@@ -85,6 +88,14 @@ impl Tree {
             now,
             changed: Vec::new(),
             changes: Vec::new(),
+        }
+    }
+
+    /// Creates a tree with some of the `total` categories.
+    pub(crate) fn part(some: Vec<Category>, total: usize, now: Timestamp) -> Self {
+        Self {
+            unread: total.saturating_sub(some.len()),
+            ..Self::new(some, now)
         }
     }
 
@@ -286,7 +297,8 @@ impl Tree {
     }
 
     fn insert(&mut self, new: Category) -> Result<(), CatalogError> {
-        if self.categories.len() >= MAX_CATEGORIES && !self.categories.contains_key(&new.key) {
+        let total = self.categories.len() + self.unread;
+        if total >= MAX_CATEGORIES && !self.categories.contains_key(&new.key) {
             return Err(CatalogError::TooManyCategories);
         }
         if let Some(owner) = self.slugs.insert(new.slug.clone(), new.key.clone())
@@ -324,18 +336,22 @@ impl Tree {
 
     /// Derives a slug from a key, with a number if it is a current or old slug of another category.
     fn free_slug(&self, key: &str) -> String {
-        let stem = slug_stem(key);
-        let stem = match stem.as_str() {
-            "" => "category",
-            stem => stem,
-        };
-        let mut slug = stem.to_owned();
+        let stem = first_slug(key);
+        let mut slug = stem.clone();
         let mut number = 1;
         while self.slugs.get(&slug).is_some_and(|owner| owner != key) {
             number += 1;
             slug = format!("{stem}-{number}");
         }
         slug
+    }
+}
+
+/// Returns the slug that a key gets unless another category has it.
+pub(crate) fn first_slug(key: &str) -> String {
+    match slug_stem(key) {
+        stem if stem.is_empty() => "category".to_owned(),
+        stem => stem,
     }
 }
 
@@ -379,7 +395,7 @@ fn old_slugs_after(category: &Category, new_slug: &str) -> Vec<String> {
 
 /// Splits a key into the key of its parent and its last part. A slash is part of the text at either
 /// end, next to a space or another slash, and between digits, as in `1/2 inch`.
-fn split(key: &str) -> (Option<&str>, &str) {
+pub(crate) fn split(key: &str) -> (Option<&str>, &str) {
     let is_text = |c: char| c != '/' && !c.is_whitespace();
     let is_digit = |c: char| c.is_ascii_digit();
     let slashes = key.rmatch_indices('/');
