@@ -15,6 +15,7 @@ mod engine;
 mod error;
 mod former_skus;
 pub mod history;
+mod last_sale;
 mod later;
 mod locations;
 mod locked_rows;
@@ -41,6 +42,7 @@ pub use decide::{
 };
 pub use error::{Invalid, StockError};
 pub use former_skus::DeletedVariant;
+pub use last_sale::time_since_last_sale;
 pub use later::{LaterMovements, LedgerTail};
 pub use locations::{LocationEdit, Locations, MAX_LOCATION_NAME};
 pub use model::{

@@ -5,13 +5,15 @@
 //! tent are old, the balance says that it had 12 units in Berlin after version 900, and the ledger
 //! continues with 901. The database lets a movement be deleted only once a balance covers it.
 
+pub(crate) mod carts;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::Serialize;
-use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_kernel::{Pacer, Timestamp, Uuid};
 use stanchion_store::query::{Query, Row};
-use stanchion_store::{Store, StoreError};
+use stanchion_store::{Store, StoreError, Tx};
 use utoipa::ToSchema;
 
 use crate::backend::stored::Stored;
@@ -43,9 +45,54 @@ pub(crate) const BALANCES: &str =
     WHERE sku = $1 ORDER BY location";
 pub(crate) const OUTCOMES: &str = "SELECT caller, route, key, outcome FROM stanchion_stock.requests
     WHERE (caller, route, key) > ($1, $2, $3) ORDER BY caller, route, key LIMIT $4";
-pub(crate) const RESERVATIONS: &str = "SELECT id, created_at, settled_at FROM stanchion_stock.reservations WHERE id > $1 ORDER BY id LIMIT $2";
+pub(crate) const RESERVATIONS: &str =
+    "SELECT id, created_at, settled_at, confirmed_at IS NULL AND state <> 'fulfilled' AS is_cart
+    FROM stanchion_stock.reservations WHERE id > $1 ORDER BY id LIMIT $2";
 pub(crate) const DELETE_RESERVATIONS: &str = "DELETE FROM stanchion_stock.reservations
-    WHERE id >= $1 AND id <= $2 AND settled_at + $3 < now() RETURNING 1";
+    WHERE id {in ids $1} AND settled_at + $2 < now() RETURNING 1";
+/// The gaps of removed carts up to the version $2 become part of the balances, with $3 movements.
+const FOLD_GAPS: &str = "UPDATE stanchion_stock.removed_carts
+    SET movements = movements - (CAST($2 AS bigint) - $3
+        - coalesce((SELECT max(version) FROM stanchion_stock.opening_balances WHERE sku = $1), 0))
+    WHERE sku = $1";
+
+/// The old reservations that are deleted.
+enum Reservations<'a> {
+    All,
+    /// Those that were never confirmed. Each run passes all old orders to find them.
+    Carts {
+        except: BTreeSet<Uuid>,
+        pacer: &'a Pacer,
+    },
+}
+
+impl Reservations<'_> {
+    fn includes(&self, row: &OldReservation) -> bool {
+        match self {
+            Self::All => true,
+            Self::Carts { except, .. } => row.is_cart && !except.contains(&row.id),
+        }
+    }
+}
+
+/// A row of [`RESERVATIONS`].
+struct OldReservation {
+    id: Uuid,
+    created_at: Timestamp,
+    settled_at: Option<Timestamp>,
+    is_cart: bool,
+}
+
+impl OldReservation {
+    fn read(row: &Row<'_>) -> Result<Self, StoreError> {
+        Ok(Self {
+            id: row.get("id")?,
+            created_at: row.time("created_at")?,
+            settled_at: row.optional_time("settled_at")?,
+            is_cart: row.get("is_cart")?,
+        })
+    }
+}
 
 /// The sum of a SKU's deleted movements at one location. The remaining ledger continues from this
 /// balance.
@@ -69,10 +116,10 @@ pub struct OpeningBalance {
     pub at: Timestamp,
 }
 
-/// The numbers of rows that [`Retention::apply`] has removed.
+/// The numbers of rows that the [`Retention`] has removed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Removed {
-    /// Movements that are now part of opening balances.
+    /// Movements that are now part of opening balances, or belonged to removed carts.
     pub movements: usize,
     /// Reservations that were fulfilled, released or expired.
     pub reservations: usize,
@@ -110,20 +157,23 @@ impl Retention {
     /// [`StockError::Invalid`] if `keep` is shorter than [`MIN_RETENTION`], or
     /// [`StockError::Store`].
     pub async fn apply(&self, keep: Duration) -> Result<Removed, StockError> {
+        let cutoff = self.cutoff(keep).await?;
+        // Movements go first, so that the audit never finds one without its reservation.
+        Ok(Removed {
+            movements: self.fold_all(cutoff).await?,
+            reservations: self
+                .delete_reservations(cutoff, keep, Reservations::All)
+                .await?,
+        })
+    }
+
+    async fn cutoff(&self, keep: Duration) -> Result<Timestamp, StockError> {
         if keep < MIN_RETENTION {
             return Err(Invalid::Retention.into());
         }
         let cutoff = Query::new("stock_cutoff", CUTOFF).bind_duration(keep);
-        let cutoff = cutoff
-            .read(&self.0, |row| row.time("cutoff_at"))
-            .await?
-            .pop()
-            .unwrap_or_default();
-        // Movements go first, so that the audit never finds one without its reservation.
-        Ok(Removed {
-            movements: self.fold_all(cutoff).await?,
-            reservations: self.delete_reservations(cutoff, keep).await?,
-        })
+        let mut cutoff = cutoff.read(&self.0, |row| row.time("cutoff_at")).await?;
+        Ok(cutoff.pop().unwrap_or_default())
     }
 
     async fn fold_all(&self, cutoff: Timestamp) -> Result<usize, StoreError> {
@@ -158,10 +208,7 @@ impl Retention {
     /// Folds up to a page of the oldest movements of a SKU, and returns their number.
     async fn fold(&self, sku: &str, cutoff: Timestamp) -> Result<usize, StoreError> {
         let mut tx = self.0.begin().await?;
-        // Two processes that read the same movements would add them twice.
-        Query::advisory_lock("stock_lock_retention", "stanchion retention")
-            .run_in(&mut tx, |_| Ok(()))
-            .await?;
+        lock(&mut tx).await?;
         let oldest = Query::new("stock_oldest", OLDEST)
             .bind(sku.to_owned())
             .bind(PAGE);
@@ -170,6 +217,13 @@ impl Retention {
             .iter()
             .take_while(|movement| movement.at < cutoff)
             .collect();
+        if let Some(last) = old.last() {
+            let gaps = Query::new("stock_fold_gaps", FOLD_GAPS).bind(sku.to_owned());
+            let gaps = gaps
+                .bind(last.version)
+                .bind(i64::try_from(old.len()).unwrap_or(PAGE));
+            gaps.run_in(&mut tx, |_| Ok(())).await?;
+        }
         let mut sums: BTreeMap<&str, OpeningBalance> = BTreeMap::new();
         for movement in &old {
             let sum = sums
@@ -204,41 +258,37 @@ impl Retention {
         &self,
         cutoff: Timestamp,
         keep: Duration,
+        which: Reservations<'_>,
     ) -> Result<usize, StoreError> {
         let named = self.named_by_keys().await?;
         let unchecked = named.last().filter(|_| named.len() == MAX_NAMED);
         let is_named = |id: &Uuid| named.contains(id) || unchecked.is_some_and(|last| id > last);
+        let is_due = |row: &OldReservation| {
+            let is_old = row.settled_at.is_some_and(|at| at < cutoff);
+            is_old && !is_named(&row.id) && which.includes(row)
+        };
         let mut after = Uuid::nil();
         let mut total = 0;
         loop {
+            let _turn = match &which {
+                Reservations::All => None,
+                Reservations::Carts { pacer, .. } => Some(pacer.turn().await),
+            };
             let page = Query::new("stock_oldest_reservations", RESERVATIONS)
                 .bind(after)
                 .bind(PAGE);
-            let convert = |row: &Row<'_>| {
-                Ok((
-                    row.get::<Uuid>("id")?,
-                    row.time("created_at")?,
-                    row.optional_time("settled_at")?,
-                ))
-            };
-            let page = page.read(&self.0, convert).await?;
-            let is_old = |(id, _, ended): &(Uuid, _, Option<Timestamp>)| {
-                ended.is_some_and(|at| at < cutoff) && !is_named(id)
-            };
-            for run in page.split(|row| !is_old(row)) {
-                if let (Some((first, ..)), Some((last, ..))) = (run.first(), run.last()) {
-                    // A return or a late payment may have changed one of them since.
-                    let delete = Query::new("stock_delete_reservations", DELETE_RESERVATIONS)
-                        .bind(*first)
-                        .bind(*last)
-                        .bind_duration(keep);
-                    total += delete.write(&self.0, |_| Ok(())).await?.len();
-                }
+            let page = page.read(&self.0, OldReservation::read).await?;
+            let due = page.iter().filter(|row| is_due(row));
+            let due: Vec<Uuid> = due.map(|row| row.id).collect();
+            if !due.is_empty() {
+                // A return or a late payment may have changed one of them since.
+                let delete = Query::new("stock_delete_reservations", DELETE_RESERVATIONS)
+                    .bind(serde_json::json!(due).to_string())
+                    .bind_duration(keep);
+                total += delete.write(&self.0, |_| Ok(())).await?.len();
             }
             match page.last() {
-                Some((last, ..)) if page.iter().any(|(_, created_at, _)| *created_at < cutoff) => {
-                    after = *last;
-                }
+                Some(last) if page.iter().any(|row| row.created_at < cutoff) => after = last.id,
                 _ => return Ok(total),
             }
         }
@@ -269,6 +319,12 @@ impl Retention {
             after = last;
         }
     }
+}
+
+/// Two processes that read the same movements would count them twice.
+async fn lock(tx: &mut Tx) -> Result<(), StoreError> {
+    let lock = Query::advisory_lock("stock_lock_retention", "stanchion retention");
+    lock.run_in(tx, |_| Ok(())).await.map(drop)
 }
 
 /// Reads a balance, or a movement as the balance of itself.

@@ -50,6 +50,7 @@ pub const MIGRATIONS: Migrations = migrations! {
         "0010_backfill",
         "0011_availability",
         "0012_compact_outcomes",
+        "0013_removed_carts",
     ],
 };
 

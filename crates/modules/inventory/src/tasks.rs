@@ -4,8 +4,6 @@ mod quantities;
 mod sales;
 mod stock;
 
-use std::time::Duration;
-
 use stanchion_shop::Shop;
 
 /// Starts the tasks. Reservations still expire while the switch `read-only` is enabled.
@@ -29,10 +27,12 @@ pub(crate) fn start(shop: &Shop) {
     background.run("times-on-sale", shop.clone(), sales::trace);
     background.run("stock-unshipped", stock.clone(), stock::measure_unshipped);
     background.run("stock-threshold", shop.clone(), stock::apply_threshold);
-    if let Some(days) = shop.settings().stock.retention_days {
-        let keep = Duration::from_hours(24 * days);
-        background.run("stock-retention", shop.clone(), move |shop| {
-            stock::retain(shop, keep)
-        });
+    let settings = &shop.settings().stock;
+    if settings
+        .retention_days
+        .or(settings.cart_retention_days)
+        .is_some()
+    {
+        background.run("stock-retention", shop.clone(), stock::retain);
     }
 }

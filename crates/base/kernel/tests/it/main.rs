@@ -3,4 +3,5 @@ mod backoff;
 mod breaker;
 mod clock;
 mod ids;
+mod pacer;
 mod timestamp;

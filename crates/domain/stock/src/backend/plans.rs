@@ -5,18 +5,19 @@ use stanchion_testkit::small_or_large;
 use tempfile::TempDir;
 
 use crate::{
-    MIGRATIONS, count_times, former_skus, later, locations, reservation_movements, retention,
-    uncounted_shipments,
+    MIGRATIONS, count_times, former_skus, last_sale, later, locations, reservation_movements,
+    retention, uncounted_shipments,
 };
 
 /// The statements that both databases share, each with the index that it has to use on PostgreSQL.
-pub(crate) const SHARED: [(&str, &str); 21] = [
+pub(crate) const SHARED: [(&str, &str); 25] = [
     (count_times::READ, "last_counts_pkey"),
     (former_skus::CURRENT, "former_skus_pkey"),
     (former_skus::PREVIOUS, "former_skus_by_present"),
     (former_skus::ADD, "former_skus_by_present"),
     (former_skus::REDIRECT, "former_skus_by_present"),
     (former_skus::TAKE_DELETED, "deleted_skus_pkey"),
+    (last_sale::NEWEST, "reservations_pkey"),
     (later::LATER, "stock_movements_pkey"),
     (locations::IN_USE, "stock_pkey"),
     (reservation_movements::FIRST_SINCE, "stock_movements_pkey"),
@@ -28,6 +29,9 @@ pub(crate) const SHARED: [(&str, &str); 21] = [
     (retention::OUTCOMES, "requests_pkey"),
     (retention::RESERVATIONS, "reservations_pkey"),
     (retention::DELETE_RESERVATIONS, "reservations_pkey"),
+    (retention::carts::UNEXAMINED, "stock_movements_pkey"),
+    (retention::carts::MOVEMENTS, "stock_movements_pkey"),
+    (retention::carts::DELETE, "stock_movements_pkey"),
     (uncounted_shipments::SHIPMENTS, "uncounted_shipments_pkey"),
     (
         uncounted_shipments::NOTE_LOCATIONS,

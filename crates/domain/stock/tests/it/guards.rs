@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use stanchion_kernel::{Clock, Pacer};
 use stanchion_stock::conformance::Subject;
 use stanchion_stock::{
     Adjust, Configure, Confirm, Fulfill, IdempotencyKey, Line, Location, Locations, MIN_RETENTION,
@@ -16,6 +17,7 @@ use crate::databases::{self, receive, reserve};
 on_both_databases! {
     other_writers_cannot_break_a_bound
     old_movements_become_opening_balances
+    old_carts_leave_the_ledger_and_orders_stay
 }
 
 /// Changes of the table `stock` in their order, each with whether the database accepts it.
@@ -290,4 +292,65 @@ async fn old_movements_become_opening_balances(kind: DatabaseKind) {
     assert_eq!(stock.audit(10).await.unwrap().len(), 2);
     let too_short = retention.apply(Duration::from_hours(44 * 24)).await;
     assert!(matches!(too_short, Err(StockError::Invalid(_))));
+}
+
+async fn old_carts_leave_the_ledger_and_orders_stay(kind: DatabaseKind) {
+    let (subject, _database) = databases::on(kind, Strategy::Batched).await;
+    let stock = &subject.stock;
+    let retention = Retention::new(&subject.store);
+    let pacer = Pacer::new(Clock::system());
+    let hold = async || stock.reserve(reserve("A", 1), None).await.unwrap().id;
+    let release = async |id| {
+        let release = Release {
+            if_version: None,
+            key: None,
+        };
+        stock.release(id, release, None).await.unwrap();
+    };
+    let remove_carts = async || {
+        let removed = retention.remove_carts(MIN_RETENTION, &pacer).await.unwrap();
+        assert_eq!(stock.audit(10).await.unwrap(), []);
+        (removed.movements, removed.reservations)
+    };
+    let versions = async || -> Vec<i64> {
+        let page = stock.movements("A", None, 99).await.unwrap();
+        page.items.iter().rev().map(|item| item.version).collect()
+    };
+    receive(stock, "A", 9).await;
+    let abandoned = hold().await;
+    let late = hold().await;
+    let canceled = hold().await;
+    let confirm = stock.confirm(canceled, Confirm::default(), None);
+    confirm.await.unwrap();
+    release(canceled).await;
+    release(abandoned).await;
+    let_a_month_pass(&subject).await;
+    assert_eq!(remove_carts().await, (0, 0));
+    release(late).await;
+    let_a_month_pass(&subject).await;
+    assert_eq!(remove_carts().await, (2, 1));
+    assert_eq!(remove_carts().await, (0, 0));
+    assert_eq!(versions().await, [1, 3, 4, 5, 6, 8]);
+    assert!(stock.reservation(abandoned).await.unwrap().is_none());
+    assert!(stock.reservation(canceled).await.unwrap().is_some());
+    let delete = "DELETE FROM stanchion_stock.stock_movements WHERE version = 5";
+    assert!(!execute(&subject, delete).await);
+
+    // The opening balance takes in one gap, and the reserving movement of the late cart.
+    retention.apply(MIN_RETENTION).await.unwrap();
+    assert_eq!(versions().await, [8]);
+    release(hold().await).await;
+    for _ in 0..2 {
+        let_a_month_pass(&subject).await;
+    }
+    assert_eq!(remove_carts().await, (2, 1));
+    assert!(stock.reservation(late).await.unwrap().is_some());
+    retention.apply(MIN_RETENTION).await.unwrap();
+    assert_eq!(remove_carts().await, (0, 0));
+
+    let hide_a_gap = "UPDATE stanchion_stock.removed_carts SET movements = movements + 1";
+    assert!(execute(&subject, hide_a_gap).await);
+    assert_eq!(stock.audit(10).await.unwrap().len(), 1);
+    let too_short = retention.remove_carts(Duration::from_hours(44 * 24), &pacer);
+    assert!(matches!(too_short.await, Err(StockError::Invalid(_))));
 }

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use stanchion_guard::Switch;
 use stanchion_shop::Shop;
-use stanchion_stock::{DefaultThreshold, Removed, Retention, SalesTotals, Stock};
+use stanchion_stock::{DefaultThreshold, Removed, Retention, SalesTotals, Stock, StockError};
+use stanchion_store::StoreError;
 use stanchion_web::Background;
 
 /// Interval at which expired reservations are released.
@@ -41,36 +42,57 @@ pub(crate) async fn measure_unshipped(stock: Stock) {
     }
 }
 
-/// Removes the part of the ledger that is older than `keep`, forever. It pauses while the switch
-/// `read-only` is enabled, and while the reports still have to count such old orders, as after an
-/// upgrade.
-pub(crate) async fn retain(shop: Shop, keep: Duration) {
-    let host = shop.host();
-    let retention = Retention::new(&shop.host().store);
+/// Removes old carts and the old part of the ledger, forever.
+pub(crate) async fn retain(shop: Shop) {
     loop {
-        let mut pause = PRUNE_INTERVAL;
-        if !host.guard.mitigations.switch(&Switch::ReadOnly).is_enabled
-            && has_counted(&shop, keep).await
-        {
-            match retention.apply(keep).await {
-                Ok(Removed {
-                    movements,
-                    reservations,
-                }) => {
-                    tracing::info!(
-                        movements,
-                        reservations,
-                        "removed the old part of the stock ledger"
-                    );
-                    pause = RETENTION_INTERVAL;
-                }
-                Err(error) => {
-                    tracing::warn!(%error, "cannot remove the old part of the stock ledger");
-                }
+        let pause = match apply_retention(&shop).await {
+            Ok(true) => RETENTION_INTERVAL,
+            // A conflict means that another server is doing the same work.
+            Ok(false) | Err(StockError::Store(StoreError::Conflict(_))) => PRUNE_INTERVAL,
+            Err(error) => {
+                tracing::warn!(%error, "cannot remove the old part of the stock ledger");
+                PRUNE_INTERVAL
             }
-        }
+        };
         tokio::time::sleep(pause).await;
     }
+}
+
+/// Returns `false` while the switch `read-only` is enabled, and while the reports still have to
+/// count orders that would be removed, as after an upgrade.
+async fn apply_retention(shop: &Shop) -> Result<bool, StockError> {
+    let host = shop.host();
+    let settings = &shop.settings().stock;
+    let period = |days: u64| Duration::from_hours(24 * days);
+    let keep = settings.retention_days.map(period);
+    if host.guard.mitigations.switch(&Switch::ReadOnly).is_enabled {
+        return Ok(false);
+    }
+    if let Some(keep) = keep
+        && !has_counted(shop, keep).await
+    {
+        return Ok(false);
+    }
+    let retention = Retention::new(&host.store);
+    if let Some(keep) = settings.cart_retention_days.map(period) {
+        let Removed {
+            movements,
+            reservations,
+        } = retention.remove_carts(keep, &host.guard.pacer).await?;
+        tracing::info!(movements, reservations, "removed old carts");
+    }
+    if let Some(keep) = keep {
+        let Removed {
+            movements,
+            reservations,
+        } = retention.apply(keep).await?;
+        tracing::info!(
+            movements,
+            reservations,
+            "removed the old part of the stock ledger"
+        );
+    }
+    Ok(true)
 }
 
 /// Whether the totals of the reports contain all orders that are older than `age`.

@@ -12,6 +12,9 @@ stanchion_kernel::section! {
         /// Days after which movements are folded into opening balances, and finished reservations
         /// are deleted. Without it, the ledger is kept forever.
         retention_days: Option<u64> = None, Integer(45..=36_500);
+        /// Days after which a cart that was never confirmed is deleted with its movements. Until
+        /// then, a late payment can still confirm it. Without it, carts are kept as long as orders.
+        cart_retention_days: Option<u64> = None, Integer(45..=36_500);
         /// Address of an order's page in your own system, with `{reference}` or `{id}` in place of
         /// its reservation's, for example `https://shop.example/admin/orders/{reference}`. The
         /// console links to it, and `GET /v1/stock-settings` publishes it.

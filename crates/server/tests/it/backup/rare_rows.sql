@@ -67,3 +67,4 @@ FROM stanchion_stock_stock AS s LEFT JOIN stanchion_stock_former_skus AS f ON f.
 -- The bucket of a deleted limit, which no server reads, or prunes before the year 2100.
 INSERT INTO stanchion_limiter_buckets (id, state, full_at_us, used_until_us)
 VALUES (CAST('gone#1:Zoë' AS BLOB), randomblob(40), 4102444800000000, 4102444800000000);
+INSERT INTO stanchion_stock_removed_carts (sku, movements, last_version, examined_version) VALUES ('LAMP', 0, 0, 1);

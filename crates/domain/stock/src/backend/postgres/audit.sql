@@ -63,6 +63,8 @@ WITH part AS NOT MATERIALIZED (
         UNION ALL
         SELECT sku, NULL, version, 0, NULL, NULL FROM stanchion_stock.opening_balances
         UNION ALL
+        SELECT sku, NULL, 0, movements, NULL, NULL FROM stanchion_stock.removed_carts
+        UNION ALL
         SELECT sku, NULL, 0, count(*), min(version), max(version) FROM stanchion_stock.stock_movements GROUP BY sku
     ) AS combined
     GROUP BY sku
@@ -124,7 +126,7 @@ WHERE shop.id = 1 AND shop.recheck_at IS NULL
     AND NOT s.has_own_safety_stock AND s.components IS NULL AND s.safety_stock <> shop.safety_stock
 UNION ALL
 SELECT 'versions', sku, format('at version %s with %s movements, %s to %s', version, movements, coalesce(first, 0), coalesce(last, 0))
-FROM versions WHERE folded + movements <> version OR first <> folded + 1 OR last <> version
+FROM versions WHERE folded + movements <> version OR first <= folded OR last > version
 UNION ALL
 SELECT 'bounds', sku, format('%s on hand%s, %s reserved', on_hand, place, reserved)
 FROM balance AS b

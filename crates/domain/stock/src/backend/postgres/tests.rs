@@ -22,6 +22,7 @@ SELECT ('00000000-0000-7000-8000-' || lpad(n::text, 12, '0'))::uuid, CASE WHEN n
 FROM generate_series(1, :rows) AS n;
 INSERT INTO stanchion_stock.stock_movements SELECT 'S-' || n, 1, 'received', 100, 0, NULL, NULL, now() FROM generate_series(1, :rows) AS n;
 INSERT INTO stanchion_stock.opening_balances SELECT 'B-' || n, 'default', 1, 0, 1, now() FROM generate_series(1, :rows) AS n;
+INSERT INTO stanchion_stock.removed_carts SELECT 'S-' || n, 0, 0, 0 FROM generate_series(1, :rows) AS n;
 INSERT INTO stanchion_stock.former_skus SELECT 'F-' || n, 0, 1, 'S-' || n, 0, 0 FROM generate_series(1, :rows) AS n;
 INSERT INTO stanchion_stock.deleted_skus SELECT gen_random_uuid(), 'D-' || n, 0, 1 FROM generate_series(1, :rows) AS n;
 INSERT INTO stanchion_stock.last_counts SELECT 'S-' || n, 0, 'default', now() FROM generate_series(1, :rows) AS n;

@@ -58,6 +58,8 @@ WITH part AS NOT MATERIALIZED (
         UNION ALL
         SELECT sku, NULL, version, 0, NULL, NULL FROM stanchion_stock_opening_balances
         UNION ALL
+        SELECT sku, NULL, 0, movements, NULL, NULL FROM stanchion_stock_removed_carts
+        UNION ALL
         SELECT sku, NULL, 0, count(*), min(version), max(version) FROM stanchion_stock_stock_movements GROUP BY sku
     )
     GROUP BY sku
@@ -134,7 +136,7 @@ WHERE shop.id = 1 AND shop.recheck_at_us IS NULL
     AND NOT s.has_own_safety_stock AND s.components IS NULL AND s.safety_stock <> shop.safety_stock
 UNION ALL
 SELECT 'versions', sku, format('at version %d with %d movements, %d to %d', version, movements, first, last)
-FROM versions WHERE folded + movements <> version OR first <> folded + 1 OR last <> version
+FROM versions WHERE folded + movements <> version OR first <= folded OR last > version
 UNION ALL
 SELECT 'bounds', sku, format('%d on hand%s, %d reserved', on_hand, place, reserved)
 FROM balance AS b
