@@ -24,8 +24,8 @@ CREATE TABLE stanchion_jobs.dependencies (
 INSERT INTO stanchion_jobs.dependencies (awaited, job) SELECT gen_random_uuid(), gen_random_uuid() FROM generate_series(1, 2500);
 DELETE FROM stanchion_jobs.dependencies;
 ALTER TABLE stanchion_jobs.dependencies RESET (fillfactor);
--- The condition is always true. It keeps the searches for the jobs that await one job from reading
--- this whole index for its order.
+-- The condition is always true, so only a statement that repeats it can use this index. Otherwise,
+-- a search by `awaited` could read all of it, because it has the wanted order by `job`.
 CREATE INDEX dependencies_by_job ON stanchion_jobs.dependencies (job, awaited) WHERE awaited <> job;
 CREATE INDEX dependencies_due ON stanchion_jobs.dependencies (due_at) WHERE due_at IS NOT NULL;
 

@@ -1,5 +1,5 @@
 -- Unblocks those of the jobs that have no dependency left. A job with a concurrency key joins its
--- wait list.
+-- wait list. `awaited <> job` is always true, and selects the index `dependencies_by_job`.
 WITH unblocked AS (
     UPDATE stanchion_jobs.jobs AS j
     SET is_dependent = false, state = CASE WHEN j.concurrency_key IS NULL THEN 'waiting' ELSE 'blocked' END,

@@ -1,5 +1,6 @@
 -- A subquery hides the queues of `within` from the planner, which would otherwise read the whole
--- table for those that look rare.
+-- table for those that look rare. `awaited <> job` is always true, and selects the index
+-- `dependencies_by_job`.
 SELECT id, queue, kind, priority, state, args, input, max_attempts, max_lost_leases, timeout_us, backoff_base_us,
     backoff_cap_us, jitter, attempt, failures, lost_leases, alone, cancel_requested, percent, progress, traceparent,
     worker, created_at, run_at, started_at,
