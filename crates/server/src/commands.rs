@@ -17,6 +17,7 @@ pub(crate) mod media;
 pub(crate) mod migrate;
 pub(crate) mod mitigate;
 mod open_files;
+mod pacing;
 pub(crate) mod people;
 mod progress;
 pub(crate) mod restore;

@@ -7,6 +7,7 @@ use stanchion_guard::{
     Class, Mitigations, MitigationsConfig, Name, Overloaded, Request, Route, Shedder,
     ShedderConfig, Slot, Switch,
 };
+use stanchion_kernel::Pacer;
 use stanchion_kernel::calls::{self, CallKind};
 use stanchion_kernel::settings::millis;
 
@@ -67,6 +68,8 @@ pub struct Guard {
     pub shedder: Arc<Shedder>,
     /// Switches and mitigations.
     pub mitigations: Mitigations,
+    /// Pace of bulk work, by the latency of sales.
+    pub pacer: Pacer,
 }
 
 impl Guard {

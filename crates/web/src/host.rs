@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use stanchion_guard::{Mitigations, MitigationsConfig, Shedder, ShedderConfig};
-use stanchion_kernel::{Clock, Entropy, Ids};
+use stanchion_kernel::{Clock, Entropy, Ids, Pacer};
 use stanchion_store::{Store, StoreError};
 use tokio_util::sync::CancellationToken;
 
@@ -85,6 +85,7 @@ impl Host {
         let guard = Guard {
             shedder: Arc::new(Shedder::new(&shedding, clock.clone())),
             mitigations,
+            pacer: Pacer::new(clock.clone()),
         };
         Ok(Self {
             audit_log: AuditLog::new(&store, &guard.mitigations),

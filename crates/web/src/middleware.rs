@@ -33,7 +33,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use futures_util::FutureExt as _;
 use futures_util::future::poll_immediate;
-use stanchion_guard::Slot;
+use stanchion_guard::{Class, Slot};
 use tracing::Instrument as _;
 
 use crate::auth::{Caller, Identity};
@@ -136,8 +136,16 @@ async fn for_caller(route: &Middleware, client: Client, request: Request, next: 
         (Some(problem), _) | (None, Err(problem)) => problem.into_response(),
         (None, Ok(preconditions)) => {
             let is_anonymous = identity == Identity::Anonymous;
+            let clock = &route.shared.clock;
+            // A preflight has this class too.
+            let is_sale = info.class == Class::Sales && !is_anonymous;
+            let sale_began_at = is_sale.then(|| clock.monotonic());
             let response = under_load(route, client, caller, request, next).await;
             let response = preconditions.apply(response.into_response());
+            if let Some(began_at) = sale_began_at.filter(|_| response.status().is_success()) {
+                let latency = clock.monotonic().saturating_sub(began_at);
+                route.shared.guard.pacer.record_sale(latency);
+            }
             if [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN].contains(&response.status()) {
                 Box::pin(route.refund_collective_limits(is_anonymous, cost)).await;
             }

@@ -11,7 +11,7 @@ use stanchion_catalog::{
     Product, ProductFields, ProductView, ShownVariant, Status, TranslationView, Translations,
     VariantFields,
 };
-use stanchion_kernel::Uuid;
+use stanchion_kernel::{Pacer, Uuid};
 
 /// Approximate size of a page of selected products, in bytes.
 const PAGE_BYTES: usize = 1 << 20;
@@ -135,6 +135,18 @@ pub fn export(
             }
             Ok(Bytes::from(lines))
         }
+    })
+}
+
+/// Makes each item of an export a step of bulk work. A slow receiver holds no turn.
+pub fn paced<T, S: Stream<Item = Result<T, CatalogError>>>(
+    pacer: &Pacer,
+    items: S,
+) -> impl Stream<Item = Result<T, CatalogError>> + use<T, S> {
+    let start = (pacer.clone(), Box::pin(items));
+    try_unfold(start, |(pacer, mut items)| async move {
+        let item = pacer.step(items.try_next()).await?;
+        Ok(item.map(|item| (item, (pacer, items))))
     })
 }
 

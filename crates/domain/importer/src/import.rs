@@ -27,7 +27,7 @@ use std::sync::{Arc, OnceLock};
 
 use serde::{Deserialize, Serialize};
 use stanchion_catalog::{Catalog, CatalogError, ImportedImages, Markets, currency};
-use stanchion_kernel::Ids;
+use stanchion_kernel::{Ids, Pacer};
 use stanchion_store::Store;
 use tokio::io::AsyncRead;
 use tokio::runtime::Handle;
@@ -201,6 +201,8 @@ pub struct Importer {
     catalog: Catalog,
     store: Store,
     ids: Ids,
+    /// Each batch is one of its steps.
+    pacer: Pacer,
     /// Permits for bulk writes, so that other writes do not queue behind a batch of each import.
     turns: Arc<Semaphore>,
     /// The one permit for a batch that needs much memory.
@@ -249,7 +251,7 @@ type Reading = JoinHandle<Result<Option<Report>, ImportFailure>>;
 
 impl Importer {
     /// Creates the importer of a catalog in `store`.
-    pub fn new(store: &Store, catalog: Catalog, ids: Ids) -> Self {
+    pub fn new(store: &Store, catalog: Catalog, ids: Ids, pacer: Pacer) -> Self {
         Self {
             turns: Arc::new(Semaphore::new(catalog.parallel_writes())),
             large_batch: Arc::new(Semaphore::new(1)),
@@ -257,6 +259,7 @@ impl Importer {
             store: store.clone(),
             catalog,
             ids,
+            pacer,
         }
     }
 
@@ -288,7 +291,11 @@ impl Importer {
         events: mpsc::Sender<ImportEvent>,
     ) -> Result<ImportReport, ImportError> {
         let replace = options.replace;
-        let read = |batcher: Batcher| tokio::spawn(read_lines(input, replace, batcher));
+        let pacer = self.pacer.clone();
+        let read = |batcher: Batcher| {
+            let read = read_lines(input, replace, batcher);
+            tokio::spawn(async move { pacer.off_request_threads(read).await })
+        };
         self.run(read, Input::default(), target, options, events)
             .await
     }

@@ -6,7 +6,7 @@ mod plan;
 pub mod shop_file;
 mod withdrawn;
 
-pub use export::{ExportOptions, export, export_pages};
+pub use export::{ExportOptions, export, export_pages, paced};
 pub use import::{
     BACKORDER_LIMIT, BadLine, EarlierLine, FieldChange, ImportError, ImportEvent, ImportFailure,
     ImportOptions, ImportReport, ImportSummary, ImportTarget, ImportedStock, Importer, Line, Lines,

@@ -20,7 +20,7 @@ impl Inventory {
         Self {
             shop: shop.clone(),
             sales: Sales::new(shop.clone()),
-            reports: Reports::new(&shop.host().store),
+            reports: Reports::new(&shop.host().store, shop.host().guard.pacer.clone()),
         }
     }
 }

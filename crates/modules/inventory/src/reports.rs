@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use stanchion_kernel::{Timestamp, Uuid};
+use stanchion_kernel::{Pacer, Timestamp, Uuid};
 use stanchion_stock::{Calendar, Day, RATE_DAYS, SalesTotals};
 use stanchion_store::query::{Query, Row};
 use stanchion_store::{Store, StoreError};
@@ -51,6 +51,7 @@ pub(crate) struct Reports {
     /// One for each statement that reads all variants, so that reports cannot take the connections
     /// that checkout needs.
     turns: Arc<Semaphore>,
+    pacer: Pacer,
 }
 
 /// The part of a report that a caller wants.
@@ -93,7 +94,7 @@ pub(crate) struct Listed<T> {
 }
 
 impl Reports {
-    pub(crate) fn new(store: &Store) -> Self {
+    pub(crate) fn new(store: &Store, pacer: Pacer) -> Self {
         let turns = if store.config().max_connections < 8 {
             1
         } else {
@@ -103,6 +104,7 @@ impl Reports {
             store: store.clone(),
             totals: SalesTotals::new(store),
             turns: Arc::new(Semaphore::new(turns)),
+            pacer,
         }
     }
 
@@ -232,8 +234,9 @@ impl Reports {
             return Err(StoreError::Busy("too many reports are waiting"));
         };
         let store = self.store.clone();
+        let paced_turn = self.pacer.turn().await;
         let read = async move {
-            let _turn = turn;
+            let _turns = (turn, paced_turn);
             query.read(&store, convert).await
         };
         let rows = tokio::spawn(read.in_current_span()).await;

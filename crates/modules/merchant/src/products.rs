@@ -67,7 +67,12 @@ impl Products {
         let host = shop.host();
         let shared = Shared {
             writes: SharedWrites::new(host, shop.catalog()),
-            importer: Importer::new(&host.store, shop.catalog().clone(), host.ids.clone()),
+            importer: Importer::new(
+                &host.store,
+                shop.catalog().clone(),
+                host.ids.clone(),
+                host.guard.pacer.clone(),
+            ),
             cache: cache.clone(),
             image_lists: ImageLists::new(shop),
             action_started: Notify::new(),

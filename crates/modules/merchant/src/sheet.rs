@@ -7,9 +7,9 @@ use bytes::Bytes;
 use futures_util::stream::BoxStream;
 use futures_util::{Stream, StreamExt as _, TryStreamExt as _, stream};
 use stanchion_catalog::{Audience, Catalog, CatalogError, Product};
-use stanchion_importer::export_pages;
 use stanchion_importer::shop_file::{BYTE_ORDER_MARK, SheetColumns, SheetStock};
-use stanchion_kernel::Uuid;
+use stanchion_importer::{export_pages, paced};
+use stanchion_kernel::{Pacer, Uuid};
 use stanchion_stock::{DEFAULT_LOCATION, Locations, Stock};
 
 use crate::products::import::to_catalog;
@@ -25,6 +25,7 @@ pub fn export_sheet(
     audience: Audience,
     ids: &[Uuid],
     stock: Option<(Stock, Locations)>,
+    pacer: &Pacer,
 ) -> impl Stream<Item = Result<Bytes, CatalogError>> + Send + use<> {
     let probe = export_pages(catalog, audience, ids);
     let pages = export_pages(catalog, audience, ids);
@@ -33,12 +34,15 @@ pub fn export_sheet(
         Ok(Bytes::from(BYTE_ORDER_MARK))
     };
     let columns = SheetColumns::new(audience, stock.is_some());
-    let columns =
-        export_pages(catalog, audience, ids).try_fold(columns, async |mut columns, products| {
+    let columns = paced(pacer, export_pages(catalog, audience, ids)).try_fold(
+        columns,
+        async |mut columns, products| {
             products.iter().for_each(|product| columns.add(product));
             Ok(columns)
-        });
+        },
+    );
     let catalog = catalog.clone();
+    let pacer = pacer.clone();
     let rest = async move {
         let mut columns = columns.await?;
         columns.add_markets(&catalog.markets().await?);
@@ -46,7 +50,7 @@ pub fn export_sheet(
         let columns = Arc::new(columns);
         let rows =
             pages.and_then(move |products| rows(Arc::clone(&columns), stock.clone(), products));
-        Ok::<_, CatalogError>(stream::iter([Ok(header)]).chain(rows.try_flatten()))
+        Ok::<_, CatalogError>(stream::iter([Ok(header)]).chain(paced(&pacer, rows.try_flatten())))
     };
     stream::once(start).chain(stream::once(rest).try_flatten())
 }

@@ -8,8 +8,8 @@ use clap::{Args, ValueEnum};
 use futures_util::StreamExt as _;
 use futures_util::stream::BoxStream;
 use stanchion_catalog::{Audience, CatalogError};
-use stanchion_importer::{ExportOptions, export};
-use stanchion_kernel::AtomicFile;
+use stanchion_importer::{ExportOptions, export, paced};
+use stanchion_kernel::{AtomicFile, Pacer};
 use stanchion_merchant::export_sheet;
 use stanchion_stock::Locations;
 
@@ -44,6 +44,8 @@ type Chunks = BoxStream<'static, Result<Bytes, CatalogError>>;
 pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Result<ExitCode> {
     let store = database::open(session).await?;
     let catalog = session.catalog(&store);
+    let pacer = Pacer::new(session.clock.clone());
+    let _pacing = super::pacing::follow_sales(&store, &pacer);
     let extension = arguments.output.as_ref().and_then(|path| path.extension());
     let is_named_csv = extension.is_some_and(|extension| extension.eq_ignore_ascii_case("csv"));
     let options = ExportOptions {
@@ -53,9 +55,9 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
     let chunks = match (arguments.format, is_named_csv) {
         (Some(Format::Csv), _) | (None, true) => {
             let stock = (session.stock(&store), Locations::new(&store));
-            export_sheet(&catalog, options.audience, &[], Some(stock)).boxed()
+            export_sheet(&catalog, options.audience, &[], Some(stock), &pacer).boxed()
         }
-        _ => export(&catalog, options).boxed(),
+        _ => paced(&pacer, export(&catalog, options)).boxed(),
     };
     let Some(path) = &arguments.output else {
         write(chunks, &mut std::io::stdout(), session).await?;

@@ -154,6 +154,7 @@ pub(crate) async fn run(arguments: Arguments, session: &Session) -> anyhow::Resu
         None => (database::create(session).await?, None),
     };
     let shop = Shop::open(&session.host(store, "import").await?, settings)?;
+    let _pacing = super::pacing::follow_sales(&shop.host().store, &shop.host().guard.pacer);
     let products = Products::new(&shop, &CatalogCache::open(&shop)?);
     let (sender, events) = mpsc::channel(EVENTS);
     let progress = Progress::start(&session.clock, size.filter(|_| import.is_streamed()));

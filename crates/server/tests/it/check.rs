@@ -182,9 +182,11 @@ async fn redis_with_tls(site: &Site, name: &str, certificate: &Certificate) -> (
 }
 
 #[tokio::test]
-#[ignore = "needs Redis"]
+#[ignore = "needs PostgreSQL and Redis"]
 async fn a_redis_node_that_announces_an_address_must_prove_the_configured_name() {
     let site = Site::new();
+    let database = Postgres::shared().await.empty_database().await;
+    succeed(site.command(&["migrate"]).on_database(database.url())).await;
     let certificate = Certificate::for_hosts(&["localhost"]);
     site.write("other.ca", Certificate::for_loopback().authority);
     let (redis, port) = redis_with_tls(&site, "redis", &certificate).await;
@@ -193,9 +195,10 @@ async fn a_redis_node_that_announces_an_address_must_prove_the_configured_name()
         .await;
     let check = |section: &str, host: &str, authority: &str| {
         let url = format!("rediss://shop:secret@{host}:{port}");
-        let check = site.command(CHECK).env("SSL_CERT_FILE", authority);
+        let check = site.command(CHECK).on_database(database.url());
+        let check = check.env("SSL_CERT_FILE", authority);
         let check = check.env(format!("STANCHION_{section}__REDIS_URLS"), url);
-        let check = check.env(format!("STANCHION_{section}__REDIS_TIMEOUT_MS"), "5000");
+        let check = check.env(format!("STANCHION_{section}__REDIS_TIMEOUT_MS"), "1000");
         match section {
             "CACHE" => check.env("STANCHION_CACHE__REDIS_CLUSTER", "true"),
             _ => check.env("STANCHION_LIMITER__BACKEND", "redis-cluster"),

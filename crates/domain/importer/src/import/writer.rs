@@ -87,10 +87,12 @@ impl Writer {
             ..
         } = batch;
         let run = Arc::clone(&self.run);
-        let task = self.tasks.spawn(async move {
+        // Only one batch waits for a turn, so that the search index keeps up with the import.
+        let turn = run.importer.pacer.turn().await;
+        let task = self.tasks.spawn(turn.run(async move {
             let _permit = permit;
             job::write(&run, items, Pass::First).await
-        });
+        }));
         self.running.insert(task.id(), hashes);
         Ok(())
     }
@@ -117,7 +119,8 @@ impl Writer {
             items.sort_by_key(|item| item.id);
             let count = items.len();
             self.run.bundles.start_pass();
-            let outcome = job::write(&self.run, items, pass).await;
+            let write = job::write(&self.run, items, pass);
+            let outcome = self.run.importer.pacer.step(write).await;
             self.record(outcome).await?;
             pass = match pass {
                 _ if self.deferred.len() < count => Pass::Again,

@@ -74,7 +74,12 @@ impl Subject {
         let ids = Ids::new(Clock::system(), Entropy::system());
         let catalog = Catalog::new(&store, ids.clone());
         Self {
-            importer: Importer::new(&store, catalog.clone(), ids),
+            importer: Importer::new(
+                &store,
+                catalog.clone(),
+                ids,
+                stanchion_kernel::Pacer::new(store.clock().clone()),
+            ),
             store,
             catalog,
             _database: None,

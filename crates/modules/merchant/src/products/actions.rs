@@ -69,7 +69,8 @@ impl Products {
         for run in runs {
             let action = run.action.id;
             let products = self.acting(run.action.clone());
-            match Box::pin(products.continue_run(run)).await {
+            let pacer = &self.shop.host().guard.pacer;
+            match pacer.step(Box::pin(products.continue_run(run))).await {
                 Ok(()) => has_progress = true,
                 Err(error) if is_contention(&error) => {
                     tracing::debug!(%error, %action, "an action was canceled, or is busy on another server");

@@ -14,7 +14,7 @@ use stanchion_catalog::{
     CATEGORY_TOPIC, Fallbacks, LOCALE_TOPIC, Locales, MARKET_TOPIC, Markets, Product,
     SYNONYMS_TOPIC, TOPIC,
 };
-use stanchion_kernel::Uuid;
+use stanchion_kernel::{Pacer, Uuid};
 use stanchion_search::{Location, SearchError, Writer};
 use stanchion_shop::ShopError;
 use stanchion_stock::Level;
@@ -42,6 +42,9 @@ const PAGE: usize = 5_000;
 /// returns fewer.
 const PRODUCTS: usize = 500;
 const PRODUCT_BYTES: usize = 8 << 20;
+/// Largest number of changed products that are indexed without yielding to sales, so that an edit
+/// is searchable at once.
+const EDITED_PRODUCTS: usize = 50;
 /// Number of products between two log lines of a build.
 const PROGRESS: usize = 20_000;
 
@@ -276,8 +279,10 @@ impl<'a> Indexer<'a> {
             if live.is_draft() {
                 return Err(Failure::Retired);
             }
+            let _turn = indexer.pacer().turn().await;
             let catalog = search.shop.catalog();
-            let scanned = catalog.scan(after, &[]).await?;
+            let scan = catalog.scan(after, &[]);
+            let scanned = indexer.pacer().off_request_threads(scan).await?;
             let products = scanned.products;
             let prior = catalog.prior_prices_by_product(&products).await?;
             indexer.follow_currency(&products);
@@ -398,7 +403,15 @@ impl<'a> Indexer<'a> {
             self.load_categories().await?;
         }
         let ids: Vec<_> = ids.union(&self.outdated).copied().collect();
-        self.replace(&ids).await?;
+        // The whole page is one step, so that an import continues only when the index has it.
+        let _turn = if ids.len() > EDITED_PRODUCTS {
+            let turn = self.pacer().turn().await;
+            self.pacer().off_request_threads(self.replace(&ids)).await?;
+            Some(turn)
+        } else {
+            self.replace(&ids).await?;
+            None
+        };
         // The products can be newer than this page, so their prices may be meant for a market that
         // has just become private.
         if has_markets || (!ids.is_empty() && self.has_outdated_market().await?) {
@@ -646,6 +659,10 @@ impl<'a> Indexer<'a> {
 
     async fn batch_permit(&self) -> Option<SemaphorePermit<'a>> {
         self.search.locales.batch_permit(self.live).await
+    }
+
+    fn pacer(&self) -> &'a Pacer {
+        &self.search.shop.host().guard.pacer
     }
 
     fn now(&self) -> Duration {

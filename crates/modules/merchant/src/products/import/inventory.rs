@@ -125,11 +125,9 @@ impl<'a> InventoryImport<'a> {
                 return Ok(());
             }
             file = rest;
-            let rejected = self
-                .write(rows)
-                .await?
-                .into_iter()
-                .map(ImportEvent::BadLine);
+            let pacer = &self.target.products.shop.host().guard.pacer;
+            let rejected = pacer.step(self.write(rows)).await?;
+            let rejected = rejected.into_iter().map(ImportEvent::BadLine);
             for event in rejected.chain([ImportEvent::Progress(self.summary)]) {
                 let _receiver_is_gone = events.send(event).await;
             }

@@ -7,7 +7,7 @@ use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use futures_util::stream::{self, StreamExt as _};
 use stanchion_catalog::Audience;
-use stanchion_importer::{ExportOptions, export};
+use stanchion_importer::{ExportOptions, export, paced};
 use stanchion_kernel::Uuid;
 use stanchion_shop::access::can_read_inactive;
 use stanchion_shop::ndjson::JsonLines;
@@ -81,6 +81,7 @@ pub(crate) async fn export_catalog(
         audience,
     };
     let catalog = merchant.shop.catalog();
+    let pacer = &merchant.shop.host().guard.pacer;
     let (mut chunks, media_type) = match (is_csv, complete) {
         (Some(true), Some(_)) => return Err(invalid("`complete` applies only to NDJSON")),
         (Some(true), None) => {
@@ -91,11 +92,14 @@ pub(crate) async fn export_catalog(
                 )
             });
             (
-                export_sheet(catalog, audience, &ids, stock).boxed(),
+                export_sheet(catalog, audience, &ids, stock, pacer).boxed(),
                 "text/csv; charset=utf-8",
             )
         }
-        _ => (export(catalog, options).boxed(), "application/x-ndjson"),
+        _ => (
+            paced(pacer, export(catalog, options)).boxed(),
+            "application/x-ndjson",
+        ),
     };
     // If the database is unavailable, the first chunk fails, and the client gets a problem instead
     // of an empty export.
