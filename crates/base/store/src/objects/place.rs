@@ -123,7 +123,7 @@ pub async fn probe((store, prefix): &Place) -> Result<(), ObjectsError> {
 /// refused.
 ///
 /// # Errors
-/// [`ObjectsError::NoStore`], or [`ObjectsError::Unavailable`], also if the store refuses the write.
+/// [`ObjectsError::NoStore`], or [`ObjectsError::Unavailable`], also if the write is refused.
 pub async fn try_writing((store, prefix): &Place) -> Result<bool, ObjectsError> {
     let at = join(prefix, "check");
     store
@@ -170,7 +170,7 @@ pub fn local(directory: &str) -> Result<Place, ObjectsError> {
 fn s3(bucket: &str, settings: &[Setting]) -> Result<Arc<dyn ObjectStore>, ObjectsError> {
     use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
 
-    // `DeleteObjects` reports a refusal inside a successful response, and `DeleteObject` by its status.
+    // `DeleteObjects` reports a refusal inside a successful response, `DeleteObject` by status.
     let mut builder = AmazonS3Builder::new()
         .with_client_options(timeouts())
         .with_disable_bulk_delete(true);

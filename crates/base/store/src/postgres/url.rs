@@ -215,7 +215,7 @@ fn channel_binding(value: Option<&str>) -> Result<ChannelBinding, StoreError> {
 fn connect_timeout(value: Option<&str>) -> Result<Option<Duration>, StoreError> {
     let seconds: i32 = value
         .map_or(Ok(0), str::parse)
-        .map_err(|_| invalid("`connect_timeout` must be a whole number of seconds"))?;
+        .map_err(|_| invalid("`connect_timeout` must be an integer, in seconds"))?;
     Ok((seconds > 0).then(|| Duration::from_secs(seconds.unsigned_abs().into())))
 }
 

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use stanchion_store::Store;
 use stanchion_store::objects::{ObjectKey, Objects, ObjectsError, Wanted, place};
-use stanchion_testkit::{assert_contains, assert_matches};
+use stanchion_testkit::{assert_contains, assert_matches, hold};
 
 use crate::databases::sqlite;
 
@@ -21,10 +21,10 @@ const CONTENT: &[u8] = b"0123456789";
 const MODIFIED: (&str, &str) = ("last-modified", "Fri, 01 Jan 2027 00:00:00 GMT");
 
 fn key() -> ObjectKey {
-    "picture".parse().unwrap()
+    "image".parse().unwrap()
 }
 
-/// Opens a store at a server that answers each request with `respond`.
+/// Opens a store at a server that responds to each request with `respond`.
 async fn imitate(
     store: &Store,
     url: &str,
@@ -122,7 +122,7 @@ async fn slow_a_download_can_take_longer_than_30_seconds() {
     // Without an `ETag`, the download cannot be resumed.
     let objects = imitate(&store, URLS[0], &[], |_, _, _| {
         let bytes = stream::iter(CONTENT.chunks(1)).then(|byte| async move {
-            tokio::time::sleep(Duration::from_millis(3_300)).await;
+            hold("a slow network", Duration::from_millis(3_300)).await;
             io::Result::Ok(byte)
         });
         (
@@ -163,7 +163,7 @@ fn refuse_deletions(method: &Method, uri: &Uri) -> Response {
     match (method.as_str(), uri.query().unwrap_or_default()) {
         ("PUT", _) => [("etag", "\"1\"")].into_response(),
         ("DELETE", _) => StatusCode::FORBIDDEN.into_response(),
-        ("POST", "delete") => "<DeleteResult><Error><Key>picture</Key><Code>AccessDenied</Code>\
+        ("POST", "delete") => "<DeleteResult><Error><Key>image</Key><Code>AccessDenied</Code>\
             <Message>Access Denied</Message></Error></DeleteResult>"
             .into_response(),
         ("POST", _) => {
