@@ -92,16 +92,19 @@ async fn a_worker_runs_half_as_many_jobs_beside_suspects(TestQueue { subject, ..
     let worker = works(&subject, move |what: String, _context: Context| {
         let seen = Arc::clone(&counts);
         async move {
-            let mut peak = seen.running.fetch_add(1, Ordering::SeqCst) + 1;
-            seen.highest.fetch_max(peak, Ordering::SeqCst);
+            let running = seen.running.fetch_add(1, Ordering::SeqCst) + 1;
+            seen.highest.fetch_max(running, Ordering::SeqCst);
+            let is_suspected = what.starts_with("suspected");
+            let peak = &seen.highest_with_suspected;
             let mut ticks = tokio::time::interval(Duration::from_millis(2));
-            for _ in 0..10 {
+            let mut elapsed = 0;
+            // A suspect waits for company, because a busy machine may start the next job late.
+            while elapsed < 10 || (is_suspected && peak.load(Ordering::SeqCst) < 2) {
+                if is_suspected {
+                    peak.fetch_max(seen.running.load(Ordering::SeqCst), Ordering::SeqCst);
+                }
                 ticks.tick().await;
-                peak = peak.max(seen.running.load(Ordering::SeqCst));
-            }
-            if what.starts_with("suspected") {
-                seen.highest_with_suspected
-                    .fetch_max(peak, Ordering::SeqCst);
+                elapsed += 1;
             }
             seen.running.fetch_sub(1, Ordering::SeqCst);
             Ok(())
